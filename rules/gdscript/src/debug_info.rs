@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Program;
 use crate::tree::{FunctionId, NodeId, Slot, Tree};
+use crate::{Program, Type};
 
 /// It covers only scripts, not the files of a host or of the engine. Names are not symbols, because a program's
 /// symbols can change its steps.
@@ -16,6 +16,9 @@ pub(crate) struct DebugInfo {
     pub(crate) locals: Vec<Local>,
     /// The names of each lambda's [captures](crate::tree::Function::captures).
     pub(crate) captures: BTreeMap<FunctionId, Vec<String>>,
+    /// Their types, in the same order.
+    #[serde(default)]
+    pub(crate) capture_types: BTreeMap<FunctionId, Vec<Type>>,
 }
 
 /// A statement, or a condition that is tested apart from its statement.
@@ -36,6 +39,8 @@ pub(crate) struct Statement {
 pub(crate) struct Local {
     pub(crate) name: String,
     pub(crate) slot: Slot,
+    #[serde(default)]
+    pub(crate) ty: Type,
     /// The newest of the variables that were visible at its declaration.
     pub(crate) previous: Option<usize>,
 }
@@ -53,6 +58,8 @@ impl DebugInfo {
         };
         self.statements.iter().all(is_valid)
             && self.locals.iter().enumerate().all(|(at, local)| local.previous.is_none_or(|previous| previous < at))
+            && self.locals.iter().all(|local| tree.has_type(local.ty))
+            && self.capture_types.values().flatten().all(|ty| tree.has_type(*ty))
     }
 }
 

@@ -203,7 +203,7 @@ impl Tree {
         symbol.at() < self.symbols.len()
     }
 
-    fn has_type(&self, ty: Type) -> bool {
+    pub(crate) fn has_type(&self, ty: Type) -> bool {
         [ty.base, ty.key, ty.item].iter().all(|plain| match plain {
             Plain::Class(id) => id.at() < self.classes.len(),
             Plain::Enum(id) => id.at() < self.enums.len(),

@@ -6,6 +6,7 @@ use crate::diagnostic::Checked;
 use crate::source::{Role, Span};
 use crate::syntax::ast::Expression;
 use crate::tree::{FunctionId, Node, NodeId, Slot};
+use crate::types::Type;
 
 impl<'a> Checker<'a> {
     /// The function that is being checked, if it belongs to a script.
@@ -44,11 +45,11 @@ impl<'a> Checker<'a> {
         self.stopping_at(condition.span, false, |this| this.value(condition).map(|it| it.node))
     }
 
-    pub(super) fn name_local(&mut self, name: &str, slot: Slot) {
+    pub(super) fn name_local(&mut self, name: &str, slot: Slot, ty: Type) {
         if self.debugged_function().is_some() {
             let locals = &mut self.program.tree.debug.locals;
             let previous = self.scope.newest_local.replace(locals.len());
-            locals.push(Local { name: name.to_owned(), slot, previous });
+            locals.push(Local { name: name.to_owned(), slot, ty, previous });
         }
     }
 }

@@ -37,7 +37,7 @@ pub(super) struct Scope<'a> {
     pub(super) newest_local: Option<usize>,
     /// For a lambda: the function around it, and each variable of that with its copy.
     outer: Option<Box<Scope<'a>>>,
-    captured: BTreeMap<&'a str, (NodeId, Slot)>,
+    captured: BTreeMap<&'a str, (Typed, Slot)>,
 }
 
 impl<'a> Checker<'a> {
@@ -88,7 +88,7 @@ impl<'a> Checker<'a> {
 
     pub(super) fn declare(&mut self, name: Name<'a>, slot: Slot, ty: Type) -> Checked<()> {
         let local = self.typed(Node::Local(slot), ty);
-        self.name_local(name.text, slot);
+        self.name_local(name.text, slot, ty);
         self.bind(name, local)
     }
 
@@ -108,7 +108,7 @@ impl<'a> Checker<'a> {
         self.scope.outer = Some(outer);
         let Ok(Some(variable @ Typed { value: None, .. })) = found else { return found };
         let slot = self.scope.captured.get(name).map(|(_, slot)| *slot).map_or_else(|| self.new_slot(), Ok)?;
-        self.scope.captured.insert(name, (variable.node, slot));
+        self.scope.captured.insert(name, (variable, slot));
         Ok(Some(self.typed(Node::Local(slot), variable.ty)))
     }
 
@@ -211,7 +211,8 @@ impl<'a> Checker<'a> {
         }
         self.program.tree[id].captures = captured.values().map(|(_, slot)| *slot).collect();
         self.program.tree.debug.captures.insert(id, captured.keys().map(|name| (*name).to_owned()).collect());
-        let closure = [self.push(Node::Local(Slot::SELF))].into_iter().chain(captured.values().map(|(node, _)| *node));
+        self.program.tree.debug.capture_types.insert(id, captured.values().map(|(it, _)| it.ty).collect());
+        let closure = [self.push(Node::Local(Slot::SELF))].into_iter().chain(captured.values().map(|(it, _)| it.node));
         Ok(self.typed(Node::Lambda(id, closure.collect()), Kind::Callable))
     }
 

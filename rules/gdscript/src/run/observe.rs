@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use super::link::{Code, link};
 use super::{Fault, Machine, Value, Values};
-use crate::Program;
 use crate::debug_info::Statement;
 use crate::tree::{Member, NodeId, Slot};
+use crate::{Program, Type};
 
 /// A statement within a running call.
 #[derive(Clone, Copy, Debug)]
@@ -113,17 +113,28 @@ impl Machine {
 }
 
 impl<'a> Values<'a> {
-    /// The parameters, variables and captured variables that a running call sees.
+    /// The parameters, variables and captured variables that a running call sees, with their declared types.
     #[must_use]
-    pub fn locals(&self, place: Place) -> Vec<(&'a str, Value)> {
+    pub fn locals(&self, place: Place) -> Vec<(&'a str, Value, Type)> {
         let program = self.program;
         let tree = &program.tree;
         let Statement { function, local, .. } = *program.statement(place);
         let newest_first = std::iter::successors(local, |at| tree.debug.locals[*at].previous);
         let own = Vec::from_iter(newest_first.map(|at| &tree.debug.locals[at]));
-        let own = own.into_iter().rev().map(|local| (&local.name, &local.slot));
+        let own = own.into_iter().rev().map(|local| ((&local.name, &local.slot), local.ty));
         let captured = tree.debug.captures.get(&function).into_iter().flatten().zip(&tree[function].captures);
-        own.chain(captured).map(|(name, slot)| (name.as_str(), self.machine.slot_at(place, *slot))).collect()
+        let types = tree.debug.capture_types.get(&function).into_iter().flatten().copied();
+        let all = own.chain(captured.zip(types.chain(std::iter::repeat(Type::ANY))));
+        all.map(|((name, slot), ty)| (name.as_str(), self.machine.slot_at(place, *slot), ty)).collect()
+    }
+
+    /// The declared type of one of the [members](Values::member_names). A constant has none.
+    #[must_use]
+    pub fn member_type(&self, owner: Value, name: &str) -> Type {
+        let (Value::Object(class, _) | Value::Class(class)) = owner else { return Type::ANY };
+        let tree = &self.program.tree;
+        let mut all = tree.lineage(class).flat_map(|class| tree[class].fields.iter().chain(&tree[class].statics));
+        all.find(|field| tree[field.name] == name).map_or(Type::ANY, |field| field.ty)
     }
 
     /// The names of an object's fields, or of a class's static variables and constants, for [`Values::member`].

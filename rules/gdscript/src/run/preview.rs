@@ -20,9 +20,9 @@ struct Preview<'e, 'a> {
 
 impl Evaluator<'_> {
     /// The text can exceed `max_bytes` by one item and the closing brackets.
-    pub(crate) fn preview(&self, value: Value, max_bytes: usize) -> String {
+    pub(crate) fn preview(&self, value: Value, declared: Type, max_bytes: usize) -> String {
         let mut preview = Preview { evaluator: self, out: String::new(), max_bytes, open: Vec::new() };
-        preview.value(value, Type::ANY);
+        preview.value(value, declared);
         preview.out
     }
 }

@@ -60,7 +60,7 @@ impl Evaluator<'_> {
         let start = out.len();
         self.append(out, &self.show_simple(object))?;
         if start < FIELDS_MAX_BYTES && self.host.wants_fields() {
-            out.replace_range(start.., &self.preview(object, FIELDS_MAX_BYTES - start));
+            out.replace_range(start.., &self.preview(object, crate::Type::ANY, FIELDS_MAX_BYTES - start));
         }
         Ok(())
     }

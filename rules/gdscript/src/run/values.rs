@@ -112,7 +112,12 @@ impl<'a> Values<'a> {
 
     /// About `max_bytes` of text for a person, with the fields of objects. It runs no script, and takes no steps.
     pub fn preview(&mut self, value: Value, max_bytes: usize) -> String {
-        self.evaluator().preview(value, max_bytes)
+        self.preview_as(value, Type::ANY, max_bytes)
+    }
+
+    /// The same for a value with a declared type, which gives the members of an enum their names.
+    pub fn preview_as(&mut self, value: Value, declared: Type, max_bytes: usize) -> String {
+        self.evaluator().preview(value, declared, max_bytes)
     }
 
     /// Whether `if` takes a value as true.

@@ -34,7 +34,8 @@ impl Host for Watcher {
         let (Event::Statement(place), Some(program), ..50) = (event, &self.program, self.seen.len()) else { return };
         let mut copy = machine.clone();
         let mut values = Values::new(program, &mut copy);
-        let locals = values.locals(place).into_iter().map(|(name, it)| format!(" {name}={}", values.preview(it, 80)));
+        let locals =
+            values.locals(place).into_iter().map(|(name, it, _)| format!(" {name}={}", values.preview(it, 80)));
         self.seen.push(format!("{}{}", program.location(place).line, String::from_iter(locals)));
     }
 }

@@ -3,7 +3,10 @@
 
 use marchland_gdscript::{Comparison, Value, Watch, WatchForm};
 
-use super::inspector::{Held, Inspector, Owner, RUNNING, Variable};
+use super::inspector::{Held, Inspector, Owner, PREVIEW_BYTES, RUNNING, Variable};
+
+/// A string has no parts that could show the rest of it.
+const TEXT_MAX_BYTES: usize = 64 << 10;
 
 impl Inspector<'_> {
     /// The value of an expression in a call.
@@ -12,7 +15,11 @@ impl Inspector<'_> {
     /// Says what is wrong with the expression, or which name or index does not exist.
     pub fn evaluate(&mut self, frame: usize, expression: &str) -> Result<Variable, String> {
         let held = self.value_of(frame, &parse(expression)?)?;
-        Ok(self.variable((expression.to_owned(), Ok(held))))
+        let mut variable = self.variable((expression.to_owned(), Ok(held)));
+        if let Value::String(_) | Value::StringName(_) = held.1 {
+            variable.value = self.preview(held, TEXT_MAX_BYTES);
+        }
+        Ok(variable)
     }
 
     /// Whether an `if` in a call would take an expression as true.
@@ -24,7 +31,7 @@ impl Inspector<'_> {
     }
 
     fn is_true(&mut self, frame: usize, watch: &Watch<'_>) -> Result<bool, String> {
-        let Held(machine, value) = self.value_of(frame, watch)?;
+        let Held(machine, value, _) = self.value_of(frame, watch)?;
         Ok(self.values(machine).is_true(value))
     }
 
@@ -35,10 +42,16 @@ impl Inspector<'_> {
             WatchForm::Name(name) => {
                 return self.named(frame, name).ok_or_else(|| format!("there is no variable `{name}` here"))?;
             }
-            WatchForm::Member(owner, name) => return self.follow(frame, owner, name),
+            WatchForm::Member(owner, name) => {
+                let held = self.value_of(frame, owner)?;
+                return self.follow(held, owner, name);
+            }
             WatchForm::Index(owner, index) => {
-                let key = self.value_of(frame, index).map(|key| self.preview(key))?;
-                return self.follow(frame, owner, &key);
+                let held @ Held(_, _, ty) = self.value_of(frame, owner)?;
+                let Held(machine, key, _) = self.value_of(frame, index)?;
+                // Only the container decides whether its keys are listed as members of an enum.
+                let key = self.preview(Held(machine, key, ty.key.into()), PREVIEW_BYTES);
+                return self.follow(held, owner, &key);
             }
             WatchForm::Compare(comparison, a, b) => {
                 let operands = [self.value_of(frame, a)?, self.value_of(frame, b)?];
@@ -48,31 +61,31 @@ impl Inspector<'_> {
             WatchForm::And(a, b) => Value::Bool(self.is_true(frame, a)? && self.is_true(frame, b)?),
             WatchForm::Or(a, b) => Value::Bool(self.is_true(frame, a)? || self.is_true(frame, b)?),
         };
-        Ok(Held(RUNNING, value))
+        Ok(Held::untyped(RUNNING, value))
     }
 
     /// Besides what the scopes list, a call sees the constants of its own class, and other classes.
     fn named(&mut self, frame: usize, name: &str) -> Option<Result<Held, String>> {
-        let receiver @ Held(machine, this) = self.receiver(frame)?;
+        let receiver @ Held(machine, this, _) = self.receiver(frame)?;
         if name == "self" {
             return Some(Ok(receiver));
         }
         let program = &self.game.program;
         let mut owners = Vec::from_iter(self.owners_of(frame).into_iter().map(|(_, owner)| owner));
         if let Value::Object(class, _) = this {
-            owners.extend(program.lineage(class).map(|class| Owner::Value(Held(machine, Value::Class(class)))));
+            owners
+                .extend(program.lineage(class).map(|class| Owner::Value(Held::untyped(machine, Value::Class(class)))));
         }
         owners.into_iter().find_map(|owner| self.part(owner, &[name.to_owned()])).or_else(|| {
             let path = &self.frames()[frame].path;
             let named = || program.classes().filter(|class| program.class(*class).name == name);
             let own = named().find(|class| program.class(*class).path == path);
             let class = own.or_else(|| named().find(|class| program.is_file(*class)))?;
-            Some(Ok(Held(machine, Value::Class(class))))
+            Some(Ok(Held::untyped(machine, Value::Class(class))))
         })
     }
 
-    fn follow(&mut self, frame: usize, owner: &Watch<'_>, key: &str) -> Result<Held, String> {
-        let held = self.value_of(frame, owner)?;
+    fn follow(&mut self, held: Held, owner: &Watch<'_>, key: &str) -> Result<Held, String> {
         self.step(held, key).ok_or_else(|| format!("`{}` has no `{key}`", owner.text))?
     }
 
@@ -93,7 +106,7 @@ impl Inspector<'_> {
         let program = &self.game.program;
         let components = self.entity(entity).map(|entity| self.components(entity))?;
         let found = components.into_iter().filter_map(|(name, held)| {
-            let held @ Held(_, Value::Object(class, _)) = held.ok()? else { return None };
+            let held @ Held(_, Value::Object(class, _), _) = held.ok()? else { return None };
             program.lineage(class).any(|class| program.class(class).name == base).then_some((name, held))
         });
         found.min_by(|a, b| a.0.cmp(&b.0)).map(|(_, held)| held)
@@ -113,7 +126,7 @@ impl Inspector<'_> {
 
     /// The same value in the machine `to`. An id stands for its number, because each look at a component makes new
     /// objects for its ids.
-    fn operand(&mut self, Held(from, value): Held, to: usize) -> Result<Value, String> {
+    fn operand(&mut self, Held(from, value, _): Held, to: usize) -> Result<Value, String> {
         let moved = match value {
             Value::Object(class, _) if self.game.api.id_of(class).is_some() => self.values(from).field(value, 0),
             _ if from == to => Ok(value),

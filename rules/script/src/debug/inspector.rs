@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use marchland::{Bytes, Entity};
-use marchland_gdscript::{Budget, Machine, Place, Value, Values};
+use marchland_gdscript::{Budget, Machine, Place, Type, Value, Values};
 
 use super::{CALLS, Stack, WAITING, Waiting};
 use crate::game::{Game, Id};
@@ -11,7 +11,7 @@ use crate::pack::RULES_FOLDER;
 use crate::run::{Bridge, Env, Scope, Session};
 
 /// The text of one variable. Its parts have the rest.
-const PREVIEW_BYTES: usize = 200;
+pub(super) const PREVIEW_BYTES: usize = 200;
 /// Of the calls that `breakpoint` prints.
 const REPORTED_CALLS_MAX: usize = 8;
 const AXES: [&str; 3] = ["x", "y", "z"];
@@ -48,9 +48,15 @@ pub struct Variable {
     pub parts: Option<Reference>,
 }
 
-/// A value, and the index of its machine.
+/// The index of a machine, a value in it, and the value's declared type, which tells an enum from an integer.
 #[derive(Clone, Copy)]
-pub(super) struct Held(pub(super) usize, pub(super) Value);
+pub(super) struct Held(pub(super) usize, pub(super) Value, pub(super) Type);
+
+impl Held {
+    pub(super) fn untyped(machine: usize, value: Value) -> Self {
+        Self(machine, value, Type::default())
+    }
+}
 
 #[derive(Clone, Copy)]
 pub(super) enum Owner {
@@ -159,15 +165,15 @@ impl<'a> Inspector<'a> {
         let receiver = self.machines[*machine].receiver_at(*place);
         let file = self.game.program.script(path);
         if Some(receiver) != file {
-            owners.push(("Members", Owner::Value(Held(*machine, receiver))));
+            owners.push(("Members", Owner::Value(Held::untyped(*machine, receiver))));
         }
-        owners.extend(file.map(|file| ("Constants", Owner::Value(Held(*machine, file)))));
+        owners.extend(file.map(|file| ("Constants", Owner::Value(Held::untyped(*machine, file)))));
         owners
     }
 
     pub(super) fn receiver(&self, frame: usize) -> Option<Held> {
         let Frame { place, machine, .. } = *self.frames.get(frame)?;
-        machine.map(|machine| Held(machine, self.machines[machine].receiver_at(place)))
+        machine.map(|machine| Held::untyped(machine, self.machines[machine].receiver_at(place)))
     }
 
     /// The number of items of an array or a dictionary. `None` for anything else.
@@ -194,7 +200,10 @@ impl<'a> Inspector<'a> {
             let receiver = self.receiver(at).filter(|it| matches!(it.1, Value::Object(..)) && self.has_parts(*it));
             let locals = self.parts(Owner::Call(machine, place), 0..usize::MAX);
             for part in receiver.map(|held| ("self".to_owned(), Ok(held))).into_iter().chain(locals) {
-                let entity = part.1.as_ref().ok().and_then(|held| self.entity(*held)).filter(|_| at == 0);
+                let entity = match &part.1 {
+                    Ok(held) if at == 0 => self.entity(*held),
+                    _ => None,
+                };
                 lines.push(self.line("  ", part));
                 for component in entity.map(|entity| self.components(entity)).unwrap_or_default() {
                     lines.push(self.line("    ", component));
@@ -229,20 +238,20 @@ impl<'a> Inspector<'a> {
         Values::new(&self.game.program, machine)
     }
 
-    pub(super) fn count(&mut self, Held(machine, value): Held) -> Option<usize> {
+    pub(super) fn count(&mut self, Held(machine, value, _): Held) -> Option<usize> {
         let is_container = matches!(value, Value::Array(_) | Value::Packed(..) | Value::Dictionary(_));
         if is_container { self.values(machine).size(value).ok() } else { None }
     }
 
     fn has_parts(&mut self, held: Held) -> bool {
-        let Held(machine, value) = held;
+        let Held(machine, value, _) = held;
         self.count(held).is_some_and(|count| count > 0)
             || !axes(value).is_empty()
             || !self.values(machine).member_names(value).is_empty()
     }
 
-    pub(super) fn preview(&mut self, Held(machine, value): Held) -> String {
-        self.values(machine).preview(value, PREVIEW_BYTES)
+    pub(super) fn preview(&mut self, Held(machine, value, ty): Held, max_bytes: usize) -> String {
+        self.values(machine).preview_as(value, ty, max_bytes)
     }
 
     pub(super) fn variable(&mut self, (name, held): Part) -> Variable {
@@ -255,7 +264,7 @@ impl<'a> Inspector<'a> {
             other => other.kind().to_string(),
         };
         let parts = self.has_parts(held).then(|| self.refer(Owner::Value(held)));
-        Variable { name, value: self.preview(held), type_name, parts }
+        Variable { name, value: self.preview(held, PREVIEW_BYTES), type_name, parts }
     }
 
     pub(super) fn parts(&mut self, owner: Owner, range: Range<usize>) -> Vec<Part> {
@@ -268,34 +277,38 @@ impl<'a> Inspector<'a> {
             Owner::Call(machine, place) => {
                 let values = self.values(machine);
                 let locals = values.locals(place).into_iter();
-                locals.map(|(name, value)| (name.to_owned(), Ok(Held(machine, value)))).collect()
+                locals.map(|(name, value, ty)| (name.to_owned(), Ok(Held(machine, value, ty)))).collect()
             }
         };
         all.into_iter().take(range.end).skip(range.start).collect()
     }
 
-    fn items(&mut self, Held(machine, container): Held, range: Range<usize>) -> Vec<Part> {
+    fn items(&mut self, Held(machine, container, ty): Held, range: Range<usize>) -> Vec<Part> {
+        let held = |item| Ok(Held(machine, item, ty.item.into()));
         let mut values = self.values(machine);
         if let Ok(entries) = values.entries(container) {
             let page = entries.into_iter().take(range.end).skip(range.start);
-            return page.map(|[key, item]| (values.preview(key, PREVIEW_BYTES), Ok(Held(machine, item)))).collect();
+            return page
+                .map(|[key, item]| (values.preview_as(key, ty.key.into(), PREVIEW_BYTES), held(item)))
+                .collect();
         }
         let page = values.items(container).unwrap_or_default().into_iter().enumerate().take(range.end);
-        page.skip(range.start).map(|(at, item)| (at.to_string(), Ok(Held(machine, item)))).collect()
+        page.skip(range.start).map(|(at, item)| (at.to_string(), held(item))).collect()
     }
 
-    fn members(&mut self, Held(machine, owner): Held) -> Vec<Part> {
+    fn members(&mut self, Held(machine, owner, _): Held) -> Vec<Part> {
         let axes = AXES.into_iter().zip(axes(owner));
-        let mut parts = Vec::from_iter(axes.map(|(name, value)| (name.to_owned(), Ok(Held(machine, value)))));
+        let mut parts = Vec::from_iter(axes.map(|(name, value)| (name.to_owned(), Ok(Held::untyped(machine, value)))));
         let names = Vec::from_iter(self.values(machine).member_names(owner).into_iter().map(str::to_owned));
         for name in names {
             let value = self.values(machine).member(owner, &name);
-            parts.push((name, value.map(|value| Held(machine, value)).map_err(|fault| fault.error.to_string())));
+            let ty = self.values(machine).member_type(owner, &name);
+            parts.push((name, value.map(|value| Held(machine, value, ty)).map_err(|fault| fault.error.to_string())));
         }
         parts
     }
 
-    pub(super) fn entity(&mut self, Held(machine, value): Held) -> Option<Entity> {
+    pub(super) fn entity(&mut self, Held(machine, value, _): Held) -> Option<Entity> {
         let is_entity = matches!(value, Value::Object(class, _) if self.game.api.id_of(class) == Some(Id::Entity));
         match self.values(machine).field(value, 0) {
             Ok(Value::Int(number)) if is_entity => Some(Entity(number as u64)),
@@ -306,7 +319,7 @@ impl<'a> Inspector<'a> {
     /// With the entity's position. Only regions and tests have entities.
     pub(super) fn components(&mut self, entity: Entity) -> Vec<Part> {
         let Self { game, entities, .. } = *self;
-        let position = entities.position(entity).map(|at| Held(RUNNING, Value::Vector3(at)));
+        let position = entities.position(entity).map(|at| Held::untyped(RUNNING, Value::Vector3(at)));
         let mut parts = Vec::from_iter(position.map(|held| ("position".to_owned(), Ok(held))));
         for class in game.program.classes().filter_map(|id| game.class(id)).filter(|class| class.is_component()) {
             let Some(stored) = entities.stored(entity, class.ty.code) else { continue };
@@ -315,7 +328,7 @@ impl<'a> Inspector<'a> {
                 let e = &mut Env { values: self.values(RUNNING), host, this: Value::Null };
                 e.decode(&class.layout, &stored).map_err(|failure| failure.to_string())
             });
-            parts.push((class.layout.name.to_owned(), object.map(|object| Held(RUNNING, object))));
+            parts.push((class.layout.name.to_owned(), object.map(|object| Held::untyped(RUNNING, object))));
         }
         parts
     }

@@ -228,3 +228,60 @@ fn a_publication_has_the_text_of_its_scripts() {
     assert!(!published.has_text("main.gd", &format!("\n{saved}")));
     assert_eq!(published.line_with_code("main.gd", 14), Some(15));
 }
+
+/// Evaluates expressions at a `breakpoint`, and lists the parts of each result.
+struct Watches(&'static [&'static str], Vec<String>);
+
+impl Debugger for Watches {
+    fn observe(&mut self, event: Event<'_>, stack: &Stack<'_>) {
+        if !matches!(event, Event::Line(at) if at.is_breakpoint) {
+            return;
+        }
+        let mut inspector = stack.inspect();
+        for expression in self.0 {
+            let found = inspector.evaluate(0, expression).unwrap();
+            let parts = found.parts.and_then(|parts| inspector.variables(parts, 0..9)).unwrap_or_default();
+            let parts = String::from_iter(parts.iter().map(|part| format!("; {} = {}", part.name, part.value)));
+            self.1.push(found.value + &parts);
+        }
+    }
+}
+
+#[test]
+fn watches_name_the_members_of_enums_and_show_long_strings() {
+    let script = "enum Mood { CALM, ANGRY }
+class Wolf:
+	static var usual := Mood.ANGRY
+	var mood := Mood.ANGRY
+func plugin(_app: App) -> void: pass
+func test_it() -> void:
+	var captured := Mood.ANGRY
+	var look := func(given: Mood) -> void:
+		var own := captured
+		var one := 1
+		var wolf := Wolf.new()
+		var list: Array[Mood] = [given]
+		var next: Dictionary[Mood, Mood] = {Mood.ANGRY: Mood.CALM}
+		var plain := {1: 'a'}
+		var long := 'é'.repeat(3000)
+		breakpoint
+	look.call(Mood.CALM)
+";
+    let values = &["captured", "given", "own", "Wolf.usual", "wolf", "list", "next", "next[one]", "plain[own]", "long"];
+    let debugger = Rc::new(RefCell::new(Watches(values, Vec::new())));
+    let mut tests = Tests::new(&Pack::decode(&crate::pack(script).encode()).unwrap()).unwrap();
+    assert_eq!(debug::attach(debugger.clone(), || tests.run(&tests.list()[0])).failure, None);
+    let expected = [
+        "ANGRY",
+        "CALM",
+        "ANGRY",
+        "ANGRY",
+        "Wolf { mood: ANGRY }; mood = ANGRY",
+        "[CALM]; 0 = CALM",
+        "{ ANGRY: CALM }; ANGRY = CALM",
+        "CALM",
+        "\"a\"",
+        &format!("\"{}\"", "é".repeat(3000)),
+    ];
+    assert_eq!(debugger.borrow().1, expected);
+}
