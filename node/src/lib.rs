@@ -65,7 +65,7 @@ pub use process::{
     NodeArgs, ServeAny, keep_files_private, main, main_any, main_with_version, map_report, note, open_files,
 };
 pub use settings::{Member, NodeSettings};
-pub use storage::failed_ticks::handler_in;
+pub use storage::failure_text::handler_in;
 
 #[cfg(test)]
 mod tests {

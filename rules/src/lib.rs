@@ -92,7 +92,11 @@ mod setup_error;
 
 // Layer 3: what the features share.
 
+mod reruns;
+
 mod log;
+
+mod explanations;
 
 mod hook;
 

@@ -13,6 +13,7 @@ use marchland_types::{GroupId, LogIndex};
 
 use super::{Groups, NodeAdmin};
 use crate::host::Hosted;
+use crate::storage::failure_text::explain_work;
 
 impl<C: Clock> NodeAdmin<C> {
     /// Everything that is known now.
@@ -109,8 +110,13 @@ impl<C: Clock> NodeAdmin<C> {
         all
     }
 
-    /// Adds the tick that shows a trouble, if this node keeps one.
-    fn with_failure(&self, trouble: Trouble) -> Trouble {
+    /// Adds the tick that shows a trouble, if this node keeps one, and the error that a region cannot store.
+    fn with_failure(&self, mut trouble: Trouble) -> Trouble {
+        if trouble.kind() == TroubleKind::WorkFailed {
+            let known = self.failed_ticks.complete(self.failures.all());
+            let explained = explain_work(&trouble.detail, known.iter().map(|failure| failure.text.as_str()));
+            trouble.detail = explained.unwrap_or(trouble.detail);
+        }
         let failure = match trouble.kind() {
             TroubleKind::HandlerFails | TroubleKind::WorkFailed => self.failed_ticks.of_handler(&trouble.detail),
             TroubleKind::LockedOut => self.failed_ticks.of_handler(&lock_out_text(&trouble.detail)),

@@ -36,6 +36,7 @@ use super::NodeAdmin;
 use crate::metrics::failures::Occasion;
 use crate::settings::NodeSettings;
 use crate::storage::failed_ticks::{id_of, rules_of};
+use crate::storage::failure_text::is_kept_message;
 use crate::storage::sweeper::log_retention;
 
 const PIECE_BYTES: u64 = 256 << 10;
@@ -57,6 +58,10 @@ pub(crate) struct Keeper<C> {
     age_max_ms: u64,
 }
 
+fn age_max_ms(erase_within: Option<Duration>) -> u64 {
+    erase_within.map_or(AGE_MAX, log_retention).as_millis() as u64
+}
+
 #[expect(clippy::disallowed_methods, reason = "the disk blocks, and the simulation keeps no failed ticks")]
 async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)
@@ -69,7 +74,7 @@ impl<C: Clock> Keeper<C> {
             failures: admin.failures.subscribe(),
             data: settings.data.clone(),
             max_bytes: settings.checkpoints.retain_bytes.min(FILE_MAX_BYTES),
-            age_max_ms: settings.erase_within.map_or(AGE_MAX, log_retention).as_millis() as u64,
+            age_max_ms: age_max_ms(settings.erase_within),
         }
     }
 
@@ -95,7 +100,7 @@ impl<C: Clock> Keeper<C> {
             seen_at.retain(|_, at_ms: &mut u64| now_ms.abs_diff(*at_ms) < AGAIN_AFTER_MS.min(renew_after_ms));
             if let Some((text, occasion)) = next.take()
                 && let failure = describe(&admin, text, &occasion)
-                && let Entry::Vacant(unseen) = seen_at.entry(failure.id)
+                && let Entry::Vacant(unseen) = seen_at.entry((failure.id, is_kept_message(&failure.text)))
             {
                 unseen.insert(now_ms);
                 let (id, group) = (FailureId(failure.id), GroupId(failure.group));
@@ -208,4 +213,33 @@ pub(super) fn read(path: PathBuf) -> BoxStream<'static, io::Result<Bytes>> {
         async { on_disk(piece).await? }
     };
     stream::try_unfold((None, 0), next).boxed()
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_proto::cluster::HandlerFailure;
+
+    use super::*;
+    use crate::config::{StorageConfig, period_ms};
+    use crate::storage::failed_ticks::FailedTicks;
+
+    #[test]
+    fn a_tick_expires_after_eight_days_and_is_then_offered_to_no_replay() {
+        const EIGHT_DAYS_MS: u64 = 8 * 24 * 3_600_000;
+        let configured = Duration::from_millis(period_ms(&StorageConfig::default().erase_within));
+        for erase_within in [Some(configured), None] {
+            let data = tempfile::tempdir().unwrap();
+            let ticks = FailedTicks::new(data.path());
+            let failure = KeptFailure { id: 7, text: "dig failed: no ore".into(), at_ms: 5, ..KeptFailure::default() };
+            let logged = HandlerFailure { text: failure.text.clone(), ..HandlerFailure::default() };
+            ticks.add(&RealDisk, failure, b"a tick", u64::MAX).unwrap();
+            let file = ticks.file_of(FailureId(7)).unwrap();
+            let after = |age_ms: u64| {
+                ticks.expire(&RealDisk, 5 + age_ms, age_max_ms(erase_within)).unwrap();
+                let listed = ticks.complete(vec![logged.clone()]).iter().any(|it| it.failure == 7);
+                [listed, ticks.file_of(FailureId(7)).is_some(), RealDisk.exists(&file).unwrap()]
+            };
+            assert_eq!([after(EIGHT_DAYS_MS), after(EIGHT_DAYS_MS + 1)], [[true; 3], [false; 3]]);
+        }
+    }
 }

@@ -11,10 +11,11 @@ use marchland_admin::failed_tick::{FailureId, START_BYTES, failure_of};
 use marchland_admin::files::digest;
 use marchland_proto::cluster::HandlerFailure;
 use marchland_proto::storage::KeptFailure;
-use marchland_region_core::{MESSAGE_KEPT, RulesId};
+use marchland_region_core::RulesId;
 use marchland_storage::disk::{Disk, DiskFile, create_dir_synced, replace_file};
 use marchland_types::WorldId;
 
+use super::failure_text::{handler_in, is_kept_message, mistake, same_handler};
 use crate::metrics::failures::TEXT_MAX_BYTES;
 
 const FOLDER: &str = "failures";
@@ -28,24 +29,6 @@ pub(crate) struct FailedTicks {
     folder: PathBuf,
     /// Oldest first, each with the size of its file.
     kept: Arc<Mutex<Vec<(KeptFailure, u64)>>>,
-}
-
-/// A failure's text without the numbers that differ each time, such as an entity's. Line numbers stay.
-fn mistake(text: &str) -> String {
-    let mut is_line = false;
-    let mut stays = |c: char| {
-        let is_number = c.is_ascii_digit() || c == '-';
-        is_line = c == ':' || is_line && is_number;
-        is_line || !is_number
-    };
-    text.chars().filter(|c| stays(*c)).collect()
-}
-
-/// The name with which a failure's text begins.
-#[must_use]
-pub fn handler_in(text: &str) -> String {
-    let ends = [" has failed", " failed", ": "].into_iter().filter_map(|end| text.find(end));
-    mistake(&text[..ends.min().unwrap_or(text.len())])
 }
 
 pub(crate) fn rules_of(failure: &KeptFailure) -> RulesId {
@@ -87,17 +70,17 @@ impl FailedTicks {
 
     /// The newest tick with this mistake, or else with another one of the same handler.
     pub(crate) fn of_handler(&self, text: &str) -> Option<FailureId> {
-        self.of_mistake(text).or_else(|| self.newest(|kept| handler_in(&kept.text) == handler_in(text)))
+        self.of_mistake(text).or_else(|| self.newest(|kept| same_handler(&kept.text, text)))
     }
 
     /// The newest job from which the handler with this name has not returned.
     pub(crate) fn of_hang(&self, name: &str) -> Option<FailureId> {
-        self.newest(|kept| kept.has_hung && handler_in(&kept.text) == handler_in(name))
+        self.newest(|kept| kept.has_hung && same_handler(&kept.text, name))
     }
 
     /// The newest tick in which these rules have failed on a message. Those of earlier rules have been retried.
     pub(crate) fn of_kept_message(&self, rules: RulesId) -> Option<FailureId> {
-        self.newest(|kept| rules_of(kept) == rules && handler_in(&kept.text).ends_with(MESSAGE_KEPT))
+        self.newest(|kept| rules_of(kept) == rules && is_kept_message(&kept.text))
     }
 
     /// Gives the logged failures their ids, and adds those that only the folder remembers.
@@ -118,7 +101,9 @@ impl FailedTicks {
         let (name, all) = (handler_in(&new.text), self.kept());
         let recent = || all.iter().map(|(kept, _)| kept).filter(|kept| kept.at_ms >= since_ms);
         let has_rules = |kept: &&KeptFailure| rules_of(kept) == rules_of(new);
-        recent().all(|kept| kept.id != new.id)
+        // The finding about kept messages needs a tick in which one was kept.
+        let is_covered = |kept: &KeptFailure| is_kept_message(&kept.text) || !is_kept_message(&new.text);
+        !recent().any(|kept| kept.id == new.id && is_covered(kept))
             && recent().filter(has_rules).filter(|kept| handler_in(&kept.text) == name).count() < MISTAKES_MAX
     }
 
@@ -182,6 +167,7 @@ impl FailedTicks {
 mod tests {
     use marchland_admin::failed_tick::encode;
     use marchland_proto::storage::FailedTick;
+    use marchland_region_core::MESSAGE_KEPT;
     use marchland_storage::disk::RealDisk;
 
     use super::*;
@@ -213,6 +199,24 @@ mod tests {
             handler_in("tame failed and was rolled back: no"),
             handler_in("tame has failed: no; 3 more have failed")
         );
+    }
+
+    #[test]
+    fn all_reports_of_a_failure_share_one_tick() {
+        let data = tempfile::tempdir().unwrap();
+        let ticks = FailedTicks::new(data.path());
+        let cause = "assertion failed: no ore, in give (rules/main.gd:9)";
+        let undone = format!("gift failed and was rolled back: {cause}");
+        let texts =
+            [format!("rules/main.gd::give has failed: {cause}"), format!("Gift{MESSAGE_KEPT}: {undone}"), undone];
+        let reports = texts.each_ref().map(|text| failure(text, 1));
+        let is_kept = |it: &KeptFailure| ticks.wants(it, 0) && add(&ticks, it, u64::MAX).is_ok();
+        assert_eq!(reports.each_ref().map(is_kept), [true, true, false]);
+        assert!(!ticks.wants(&reports[1], 0));
+        assert_eq!(on_disk(data.path()), [texts[1].as_str()]);
+        let id = Some(FailureId(reports[0].id));
+        assert_eq!(texts.each_ref().map(|text| ticks.of_mistake(text)), [id; 3]);
+        assert_eq!([ticks.of_kept_message(RulesId::default()), ticks.of_handler("gift has failed: other")], [id; 2]);
     }
 
     #[test]

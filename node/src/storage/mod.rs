@@ -2,6 +2,7 @@
 
 pub(crate) mod divergences;
 pub(crate) mod failed_ticks;
+pub(crate) mod failure_text;
 pub(crate) mod last_backup;
 pub(crate) mod scrubber;
 pub(crate) mod sweeper;

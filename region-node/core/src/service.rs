@@ -254,6 +254,11 @@ pub trait Services: Send + Sync + 'static {
     /// Runs a job, or returns the queries that it needs first. It does not panic.
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>>;
 
+    /// Adds to a region's message what this node knows of a failure, but the region's state must not contain.
+    fn explain(&self, _message: &[u8]) -> Option<Bytes> {
+        None
+    }
+
     /// Where a record goes when its group is split.
     fn placement_of(&self, _key: &[u8]) -> Placement {
         Placement::Local

@@ -1,8 +1,10 @@
 //! The region's ends of its channels: messages from other groups, and its own outbox.
 
-use marchland_proto::storage::{ChannelAck, ChannelMessage};
+use marchland_proto::storage::channel_message::Body;
+use marchland_proto::storage::{ChannelAck, ChannelMessage, GameMessage};
 use marchland_region_core::Game;
-use marchland_types::{CutNumber, GroupId};
+use marchland_region_core::service::MESSAGE_CODE;
+use marchland_types::{CutNumber, GroupId, GroupKind};
 use tokio::sync::oneshot;
 
 use super::Replica;
@@ -75,7 +77,18 @@ impl<G: Game> Replica<G> {
         let channel = self.region.outbox().find(|(receiver, _)| *receiver == to);
         let last = self.deliverable_to(to);
         let messages = channel.into_iter().flat_map(|(_, messages)| messages).take_while(|it| it.seq <= last);
-        messages.take(limit).map(|message| (**message).clone()).collect()
+        messages.take(limit).map(|message| self.explained(to, (**message).clone())).collect()
+    }
+
+    /// A service group logs only the effects of a message, so two owners may send it with different texts.
+    fn explained(&self, to: GroupId, mut message: ChannelMessage) -> ChannelMessage {
+        if to.kind() == Some(GroupKind::Service)
+            && let Some(Body::Game(game @ GameMessage { code: MESSAGE_CODE, .. })) = &mut message.body
+            && let Some(body) = self.region.game().services().and_then(|services| services.explain(&game.body))
+        {
+            game.body = body;
+        }
+        message
     }
 
     pub(crate) fn last_posted(&self, to: GroupId) -> Option<u64> {

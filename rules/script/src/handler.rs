@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 pub(crate) use marchland::dynamic::with_details;
-use marchland::dynamic::{FailureCount, add_details};
+use marchland::dynamic::{FailureCount, add_details, take_details, unless_repeated};
 use marchland::engine::HANDLER_FAILED;
 use marchland::{Ctx, Entity, Result, code_of};
 use marchland_gdscript::limits::DEPTH_MAX;
@@ -146,14 +146,9 @@ impl Handler {
         });
         result.map_err(|stop| {
             // A hook's own trace is more useful than that of the handler that caused it.
-            let inner = marchland::dynamic::take_details(&stop.error).filter(|_| stop.is_passed_on());
-            if is_logged && matches!(stop.error, marchland::Error::Script(_)) && self.failures.add() {
-                let (name, cause) = (self.name, inner.clone().unwrap_or_else(|| stop.to_string()));
-                if is_in_region {
-                    tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{name} has failed: {cause}");
-                } else {
-                    tracing::warn!(target: "marchland_service", "{name} has failed: {cause}");
-                }
+            let inner = if stop.is_passed_on() { take_details(&stop.error) } else { None };
+            if is_logged && matches!(stop.error, marchland::Error::Script(_)) {
+                self.log(inner.clone().unwrap_or_else(|| stop.details()), is_in_region);
             }
             if self.is_logged && !is_in_region && matches!(stop.error, marchland::Error::Script(_)) {
                 self.game.output.show_in_test(format!("{} has failed: {stop}", self.name));
@@ -197,12 +192,21 @@ impl Handler {
     /// For a hook that has no way to fail.
     pub(crate) fn call_or<R: Argument>(&self, scope: Scope<'_, '_>, arguments: impl Arguments, default: R) -> R {
         self.call(scope, arguments).unwrap_or_else(|error| {
-            let details = with_details(&error);
-            if self.failures.add() {
-                tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{} has failed: {details}", self.name);
-            }
+            self.log(with_details(&error), true);
             default
         })
+    }
+
+    /// With `is_listed`, the console lists the failure, and its tick is kept.
+    fn log(&self, cause: String, is_listed: bool) {
+        let (name, failures) = (self.name, self.failures.clone());
+        unless_repeated(move || match (failures.add(), is_listed) {
+            (true, true) => {
+                tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{name} has failed: {cause}");
+            }
+            (true, false) => tracing::warn!(target: "marchland_service", "{name} has failed: {cause}"),
+            (false, _) => {}
+        });
     }
 
     pub(crate) fn on_region(self) -> impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static {

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use marchland::dynamic::unless_repeated;
 use marchland::testing::is_second_replica;
 
 use crate::limits::{PRINTED_BURST_BYTES, PRINTED_BYTES_PER_SECOND, PRINTED_LINE_MAX_BYTES};
@@ -11,6 +12,7 @@ use crate::run::Scope;
 /// The time, level, target and region that the log adds to a line.
 const PREFIX_BYTES: usize = 128;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
+const TAB_COLUMNS: usize = 8;
 
 /// The lines of the running test.
 pub(crate) type TestOutput = Arc<Mutex<Vec<String>>>;
@@ -45,24 +47,45 @@ impl Output {
         allowance.full_after(clock(), PRINTED_LINE_MAX_BYTES).is_some()
     }
 
-    pub(crate) fn print(&self, scope: &Scope<'_, '_>, mut lines: Vec<String>) {
-        match (self, scope) {
-            (Self::Test(_), Scope::Setup(..)) => {}
-            (Self::Test(_), _) if is_second_replica() => {}
-            (Self::Test(output), _) => output.lock().unwrap_or_else(PoisonError::into_inner).extend(lines),
-            (Self::Log(allowance), _) => {
+    pub(crate) fn print(&self, scope: &Scope<'_, '_>, lines: Vec<String>) {
+        if matches!(self, Self::Test(_)) && (matches!(scope, Scope::Setup(..)) || is_second_replica()) {
+            return;
+        }
+        let (output, is_service) = (self.clone(), matches!(scope, Scope::Service(_)));
+        unless_repeated(move || output.write(is_service, lines));
+    }
+
+    fn write(&self, is_service: bool, mut lines: Vec<String>) {
+        match self {
+            Self::Test(output) => output.lock().unwrap_or_else(PoisonError::into_inner).extend(lines),
+            Self::Log(allowance) => {
                 if !marchland::dynamic::logs_everything() {
                     allowance.lock().unwrap_or_else(PoisonError::into_inner).limit(clock(), &mut lines);
                 }
                 for line in lines {
-                    match scope {
-                        Scope::Service(_) => tracing::info!(target: "marchland_service", "{line}"),
-                        _ => tracing::info!(target: "marchland_script", "{line}"),
+                    if is_service {
+                        tracing::info!(target: "marchland_service", "{line}");
+                    } else {
+                        tracing::info!(target: "marchland_script", "{line}");
                     }
                 }
             }
         }
     }
+}
+
+/// A printed line as it is shown. Logs and terminals escape control characters, so its tabs become spaces.
+pub(crate) fn shown_line(line: &str) -> String {
+    let (mut shown, mut column) = (String::new(), 0);
+    for c in line.chars() {
+        let (c, count) = if c == '\t' { (' ', TAB_COLUMNS - column % TAB_COLUMNS) } else { (c, 1) };
+        if shown.len() + count * c.len_utf8() > PRINTED_LINE_MAX_BYTES {
+            break;
+        }
+        shown.extend(std::iter::repeat_n(c, count));
+        column = if c == '\n' { 0 } else { column + count };
+    }
+    shown
 }
 
 #[allow(clippy::disallowed_methods, reason = "it decides only what is logged")]

@@ -19,15 +19,15 @@ use rustc_hash::FxHashMap;
 use crate::api::{self, Argument, Generation, Setup};
 use crate::debug::{Event, Observed};
 use crate::game::{Game, Id};
-use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
+use crate::limits::PRINTED_LINES_MAX;
 use crate::live::Live;
 use crate::mistake::{Mistake, missing_plugin};
-use crate::output::Output;
+use crate::output::{Output, shown_line};
 use crate::pack::RULES_FOLDER;
 use crate::stubs::STUBS_FOLDER;
 use crate::tests::Trial;
 
-/// Replies and kept messages store these texts, so they cannot change.
+/// Regions store these texts, so they cannot change. Nor can they name a line, which a publish of comments can move.
 const FAILED: Error = Error::Script("the script has an error");
 const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
 
@@ -370,11 +370,11 @@ pub(crate) struct Bridge<'s, 'w> {
 impl Host for Bridge<'_, '_> {
     fn print(&mut self, line: &str) {
         if self.can_print() {
-            let line = &line[..line.floor_char_boundary(PRINTED_LINE_MAX_BYTES)];
-            self.session.printed.push(line.to_owned());
+            let line = shown_line(line);
             if self.is_observing() {
-                self.tell_debugger(Event::Printed(line), None);
+                self.tell_debugger(Event::Printed(&line), None);
             }
+            self.session.printed.push(line);
         }
     }
 

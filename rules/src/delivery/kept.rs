@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use marchland_region_core::service::KeptCounts;
+use marchland_region_core::{hash, mix};
 
 use super::Carrier;
 use crate::limits::{MESSAGE_MAX_BYTES, RETRY_EVERY_MAX};
@@ -111,6 +112,19 @@ impl Kept {
     pub(super) fn id(&self) -> String {
         let History { store, number, .. } = self.history;
         if store == 0 { number.to_string() } else { format!("{store}-{number}") }
+    }
+
+    /// It leaves out all that changes on the way to a store.
+    pub(super) fn explanation_key(&self, rules: &Rules) -> u64 {
+        let (code, body) = self.parcel.payload(rules).unwrap_or_default();
+        let attempt = mix(mix(code.into(), self.history.since.unix_ms()), self.history.attempts.into());
+        let receiver = self.parcel.describe_receiver(rules);
+        [&body[..], receiver.as_bytes(), self.reason.as_bytes()].into_iter().fold(attempt, hash)
+    }
+
+    /// The [full text](crate::explanations) of its reason.
+    pub(crate) fn explanation(&self, rules: &Rules) -> Option<String> {
+        rules.explanations.get(self.explanation_key(rules))
     }
 
     pub(crate) fn describe(&self, rules: &Rules) -> KeptMessage {
@@ -251,7 +265,8 @@ impl Index {
         // The rest is for the cursor and the counts.
         let mut room = MESSAGE_MAX_BYTES - 128;
         for kept in found.iter().take_while(|kept| state.is_none_or(|state| state == kept.state)) {
-            let message = kept.describe(rules);
+            let mut message = kept.describe(rules);
+            message.reason = kept.explanation(rules).unwrap_or(message.reason);
             let size = message.encode().len() + 4;
             if size > room || page.messages.len() >= PAGE_MAX {
                 return Ok(page);

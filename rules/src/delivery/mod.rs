@@ -124,8 +124,9 @@ pub(crate) trait Carrier: Sized {
                 let has_hung = matches!(error, Error::Skipped | Error::Hung);
                 kept.blame((Change::OwedWork.is_in(self.world_behaviour()) && !has_hung).then_some(rules));
                 if state == KeptState::Failed {
-                    rules.log.kept(kept.code, || kept.parcel.describe(rules).0, error, now);
+                    rules.log.kept(kept.code, kept.parcel.describe(rules).0, error, now);
                 }
+                rules.explanations.add(error, || kept.explanation_key(rules));
                 self.keep(kept);
                 if let ReplyTo::Outside { key } = &caller {
                     self.pass(outside::queued(key));
@@ -136,6 +137,9 @@ pub(crate) trait Carrier: Sized {
     }
 
     fn reply(&mut self, caller: &ReplyTo, result: Result<Bytes>) {
+        if let (ReplyTo::Outside { key }, Err(error)) = (caller, &result) {
+            self.rules_and_time().0.explanations.add(error, || outside::result_key(key, error.to_string().as_bytes()));
+        }
         let result = result.map_err(|error| match caller {
             ReplyTo::Session { .. } => self.rules_and_time().0.for_player(error, self.world_behaviour()),
             ReplyTo::Outside { .. } | ReplyTo::Nobody => error,

@@ -29,6 +29,7 @@ pub use crate::layers::catalogue::{Blocked, ConvertTile, Generate, LayerSpec, Te
 pub use crate::layers::chunk::{EncodedChunk, ValueNumber};
 pub use crate::log::{FailureCount, add_details, logs_everything, set_load_failure, take_details, with_details};
 pub use crate::mail::Key;
+pub use crate::reruns::{ask_for_last_run, unless_repeated};
 pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, Tables, TextCell, TextField, TextRow};
 pub use crate::type_info::{Description, TypeInfo};
 

@@ -1,8 +1,8 @@
 //! Reports the progress of a call to the key that remembers it for a caller without a session. See [`crate::outside`].
 
 use bytes::Bytes;
-use marchland_region_core::Code;
 use marchland_region_core::service::OUTSIDE;
+use marchland_region_core::{Code, hash};
 
 use super::to_key::Mail;
 use crate::Message;
@@ -22,6 +22,11 @@ pub(crate) struct Queued;
 
 pub(crate) fn finished(key: &str, code: Code, body: Bytes, names: Vec<String>) -> Mail {
     Mail::to_service(OUTSIDE, key, &Finished { code: code as u32, body, names })
+}
+
+/// Finds the [full text](crate::explanations) of the error with which a call has finished.
+pub(crate) fn result_key(key: &str, body: &[u8]) -> u64 {
+    hash(hash(0, key.as_bytes()), body)
 }
 
 pub(crate) fn queued(key: &str) -> Mail {

@@ -12,6 +12,7 @@ use serde_json::{Value as Json, json};
 use super::Rules;
 use crate::data::Stored;
 use crate::delivery::kept;
+use crate::explanations::for_operator;
 use crate::goods::LineClass;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::route::{Call, Command, Route};
@@ -296,7 +297,10 @@ impl Rules {
         });
         // The operator's client repeats a command that is refused as unavailable.
         ctx.borrow_for_slow_retry();
-        let reply = reply?;
+        let reply = reply.map_err(|error| match for_operator(&error) {
+            Some(text) => refusal(Refusal::from(error).code, text),
+            None => error.into(),
+        })?;
         tracing::info!(target: "marchland_rules", operator, "ran admin command {name}");
         Ok(reply.to_string().into())
     }

@@ -23,6 +23,7 @@ use marchland_maps::TiledMap;
 use marchland_region_core::{Context, hash};
 
 pub(crate) use self::dispatch::{Direct, Dispatch};
+use crate::explanations::Explanations;
 use crate::goods::Wallet;
 use crate::log::Log;
 use crate::map::Land;
@@ -43,6 +44,7 @@ pub struct Rules {
     /// The codes of the components that a character's own player sees.
     pub(crate) owned: Vec<u32>,
     pub(crate) log: Log,
+    pub(crate) explanations: Explanations,
     /// Code that a [`TestWorld`](crate::testing::TestWorld) runs through an admin command. A server never sets it.
     pub(crate) test_code: Mutex<Option<TestCode>>,
     pub(crate) is_under_test: bool,
@@ -95,6 +97,7 @@ impl Rules {
             public,
             owned,
             log: Log::default(),
+            explanations: Explanations::default(),
             test_code: Mutex::default(),
             is_under_test: false,
             map_entities,

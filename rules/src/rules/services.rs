@@ -22,6 +22,7 @@ use crate::goods::retired::{PluginRetired, ReturnSlots};
 use crate::inspection;
 use crate::layers::history;
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::mail::outside::{Finished, result_key};
 use crate::mail::{Address, Mail, Outcome, ReplyTo};
 use crate::outside::{self, Outside};
 use crate::schedule::SHELVED_TIMER_EVERY;
@@ -29,7 +30,8 @@ use crate::service::events::{self, Log};
 use crate::service::personal::{Forget, mark_of};
 use crate::service::{behaviour, export, reply, sharing, webhooks};
 use crate::shipment::{Enclosures, Shipment};
-use crate::{Change, Error, Message, Result, Rules, ServiceCtx};
+use crate::stored::{decode, encode};
+use crate::{Change, Error, Message, Result, Rules, ServiceCtx, reruns};
 
 /// A timer whose handler met a congested receiver runs again after this long.
 const TIMER_RETRY: Duration = Duration::from_secs(1);
@@ -37,7 +39,7 @@ const TIMER_RETRY: Duration = Duration::from_secs(1);
 /// A request is run like an empty message to the key that it is about.
 fn mail_of(job: &Job) -> Result<Mail> {
     let to = match job {
-        Job::Message(body) | Job::Timer(_, body) => return crate::stored::decode(body),
+        Job::Message(body) | Job::Timer(_, body) => return decode(body),
         Job::Request(ServiceRequest { what: Some(What::Call(call) | What::Progress(call)) }) => {
             Address::of::<Outside>(call_key(call))
         }
@@ -85,27 +87,33 @@ impl Services for Rules {
     }
 
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>> {
-        let mail = mail_of(job);
-        let blank = Mail::encoded(Address::of::<()>(""), 0, Bytes::new());
-        let mut cx = ServiceCtx::new(self, conditions, reads, mail.as_ref().unwrap_or(&blank));
-        cx.moves.enclosed = Enclosures::of(cx.mail.fallback.as_ref(), &self.app.goods.assets);
-        match job {
-            Job::Request(request) => cx.out.reply = Some(cx.answer_request(request)),
-            // An earlier job of the batch has cancelled or replaced it.
-            Job::Timer(key, body) if cx.record(key).ok().flatten().as_ref() != Some(body) => {}
-            Job::Timer(key, _) => cx.handle(Some(key)),
-            Job::Message(_) if cx.mail.owed_since.is_some_and(|since| !cx.claim_timer(since)) => {}
-            Job::Message(_) => cx.handle(None),
-            Job::News(group, news) => {
-                if let Err(error) = cx.guarded(|cx| cx.pass_on(*group, news))
-                    && !cx.is_missing_reads()
-                {
-                    self.log.failure("the news of a character", &error, cx.now());
+        let mut output = reruns::run_job(|| self.run_once(job, conditions, reads))?;
+        if output.has_failed {
+            for (_, body) in &mut output.posts {
+                if let Some(explained) = self.explain(body) {
+                    *body = explained;
                 }
             }
         }
-        cx.raise_old_group();
-        cx.finish()
+        Ok(output)
+    }
+
+    fn explain(&self, message: &[u8]) -> Option<Bytes> {
+        if self.explanations.is_empty() {
+            return None;
+        }
+        let mail: Mail = decode(message).ok()?;
+        let body = if mail.code == Kept::CODE {
+            let mut kept: Kept = decode(&mail.body).ok()?;
+            kept.reason = kept.explanation(self)?;
+            encode(&kept)
+        } else if mail.code == Finished::CODE {
+            let result: Finished = decode(&mail.body).ok()?;
+            encode(&Finished { body: self.explanations.get(result_key(&mail.to.key, &result.body))?.into(), ..result })
+        } else {
+            return None;
+        };
+        Some(Mail { body: body.into(), ..mail }.encode().into())
     }
 
     fn tasks(&self) -> Vec<(String, TaskBody)> {
@@ -138,6 +146,32 @@ impl Services for Rules {
 
     fn kept_counts(&self, record: &[u8]) -> KeptCounts {
         Index::decode(record).unwrap_or_default().counts()
+    }
+}
+
+impl Rules {
+    fn run_once(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>> {
+        let mail = mail_of(job);
+        let blank = Mail::encoded(Address::of::<()>(""), 0, Bytes::new());
+        let mut cx = ServiceCtx::new(self, conditions, reads, mail.as_ref().unwrap_or(&blank));
+        cx.moves.enclosed = Enclosures::of(cx.mail.fallback.as_ref(), &self.app.goods.assets);
+        match job {
+            Job::Request(request) => cx.out.reply = Some(cx.answer_request(request)),
+            // An earlier job of the batch has cancelled or replaced it.
+            Job::Timer(key, body) if cx.record(key).ok().flatten().as_ref() != Some(body) => {}
+            Job::Timer(key, _) => cx.handle(Some(key)),
+            Job::Message(_) if cx.mail.owed_since.is_some_and(|since| !cx.claim_timer(since)) => {}
+            Job::Message(_) => cx.handle(None),
+            Job::News(group, news) => {
+                if let Err(error) = cx.guarded(|cx| cx.pass_on(*group, news))
+                    && !cx.is_missing_reads()
+                {
+                    self.log.failure("the news of a character", &error, cx.now());
+                }
+            }
+        }
+        cx.raise_old_group();
+        cx.finish()
     }
 }
 

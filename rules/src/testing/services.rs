@@ -111,7 +111,7 @@ impl TestWorld {
                 let (taken, _) = self.services.channels.entry((to, region)).or_default();
                 if let (true, Some(channel_message::Body::Game(game))) = (message.seq > *taken, &message.body) {
                     *taken = message.seq;
-                    self.services.queue.push_back((to, game.body.clone()));
+                    self.services.queue.push_back((to, self.rules.explain(&game.body).unwrap_or(game.body.clone())));
                     self.country.pending(region).acks.push(ChannelAck { from_group: to.0, seq: message.seq, cut: 0 });
                 }
             }

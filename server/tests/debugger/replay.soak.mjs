@@ -232,6 +232,19 @@ test('the finding about kept messages has a command', async () => {
   assert.match(printed, /^WARN .*\(rules\/main.gd:\d+\)[^]*^WARN +\w+ is kept for an operator[^]*^Reproduced/m);
 });
 
+test('operators get the error with its line, and a failure has one ID', async () => {
+  /** @param {string} cause */
+  const error = (cause) => new RegExp(`(the script has an error: .*${cause} \\(rules/main.gd:\\d+)`);
+  assert.match((await admin('service', 'call', 'carve', '--on', 'inn')).text, error('in carve'));
+  for (const cause of ['no message, in howl', 'no letter, in steal']) {
+    await until(error(cause), async () => (await admin('message', 'list')).text);
+  }
+  await until(error('no timer, in sting'), health);
+  const all = await listed();
+  for (const cause of ['no message', 'no letter', 'no alarm']) assert.equal(all.split(cause).length, 2, all);
+  assert.doesNotMatch(all, /the script has an error/);
+});
+
 test('after a publish of only comments, a failure has the new lines, and players get none of the text', async () => {
   const commented = `# A secret.\n\n${BROKEN}`;
   assert.match(await publish(commented), /^only comments, layout or unused files differ/m);
@@ -298,7 +311,7 @@ test('failures outlast the nodes, and a later one starts from a checkpoint', asy
   await replay(id);
   await replay(carveId);
   const call = async () => (await admin('call', 'ghost')).text;
-  await until(/(the script has an error)/, call);
+  await until(/(the script has an error: .*no hook, in nest \(rules\/main.gd:\d+\))/, call);
   await reproduce('no hook');
 });
 

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Weak};
 
 use marchland::Error;
+use marchland::dynamic::ask_for_last_run;
 pub use marchland_gdscript::Location;
 use marchland_gdscript::{self as gd, Fault, Host, Machine, Place, Program, Progress};
 
@@ -94,7 +95,8 @@ impl Observed {
     #[inline]
     pub(crate) fn begin(game: &Game) -> Option<Self> {
         let prints_stack = game.program.has_breakpoints() && game.output.shows_breakpoints();
-        let is_wanted = prints_stack || DEBUGGER.with_borrow(Option::is_some);
+        // A stop cannot be taken back, as a printed line can.
+        let is_wanted = if DEBUGGER.with_borrow(Option::is_some) { ask_for_last_run() } else { prints_stack };
         (is_wanted && !marchland::testing::is_second_replica()).then(|| Self { outer_calls: depth() })
     }
 }

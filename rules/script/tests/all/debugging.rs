@@ -1,11 +1,16 @@
 //! `print`, `breakpoint` and a debugger on the real engine. `server/tests/debugger/` tests the protocol.
 
 use std::cell::RefCell;
+use std::fmt::Debug;
 use std::rc::Rc;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use marchland::testing::TestWorld;
 use marchland_script::debug::{self, Debugger, Event, Stack};
 use marchland_script::{Pack, TestOutcome, Tests};
+use tracing_subscriber::Layer;
+use tracing_subscriber::layer::{Context, SubscriberExt};
 
 const GAME: &str = "class Boar extends Component:
 	var hp := 30
@@ -229,6 +234,78 @@ fn a_publication_has_the_text_of_its_scripts() {
     assert_eq!(published.line_with_code("main.gd", 14), Some(15));
 }
 
+/// A handler runs again for its random numbers, and for each of its rows.
+const LARDER: &str = "class Larder extends Message: pass
+class Ham extends Message: pass
+class Carve extends Message: pass
+func plugin(app: App) -> void:
+	app.rows(Ham).service_command('carve', carve).route('send', send).serve(spoil)
+func carve(cx: ServiceCtx, _larder: Larder, _carve: Carve) -> void:
+	print('roll ', cx.random_int(0, 1 << 30))
+	var who := {'Boar': {'hp': 5}}
+	breakpoint
+	for at in 2: cx.row(Ham, at)
+func send(ctx: Ctx, _who: Entity) -> void: ctx.send(To.key(Larder, 'inn'), Ham.new())
+func spoil(cx: ServiceCtx, _larder: Larder, _ham: Ham) -> void:
+	var roll := cx.random_int(0, 1 << 30)
+	print('roll ', roll)
+	assert(roll < 0, str(roll))
+func test_call(world: TestWorld) -> void: world.service_command('carve', 'inn')
+func test_message(world: TestWorld) -> void:
+	world.act(world.join('Ada'), 'send')
+	world.advance(1.0)
+";
+
+#[test]
+fn a_handler_of_a_service_stops_and_prints_once() {
+    let mut tests = Tests::new(&crate::pack(LARDER)).unwrap();
+    let (outcome, seen) = debugged(|| tests.run(&tests.list()[0]));
+    assert_eq!((outcome.failure, outcome.printed.len(), seen), (None, 1, vec!["5".into()]));
+    let printed = tests.run(&tests.list()[0]).printed;
+    let count = |start: &str| printed.iter().filter(|line| line.starts_with(start)).count();
+    assert_eq!([count(&outcome.printed[0]), count("roll"), count("breakpoint in")], [1; 3], "{printed:?}");
+
+    let (outcome, seen) = debugged(|| tests.run(&tests.list()[1]));
+    let [line] = &outcome.printed[..] else { panic!("{:?}", outcome.printed) };
+    let roll = line.strip_prefix("roll ").unwrap();
+    let errors = Vec::from_iter(seen.iter().filter(|it| it.starts_with("error at [16")));
+    assert!(errors.len() == 1 && errors[0].ends_with(roll), "{seen:?}");
+}
+
+/// Collects the messages of the log.
+#[derive(Clone, Default)]
+struct Logged(Arc<Mutex<Vec<String>>>);
+
+impl<S: tracing::Subscriber> Layer<S> for Logged {
+    fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
+        event.record(&mut |field: &tracing::field::Field, value: &dyn Debug| {
+            if field.name() == "message" {
+                self.0.lock().unwrap().push(format!("{value:?}"));
+            }
+        });
+    }
+}
+
+#[test]
+fn the_log_has_only_the_run_of_a_service_that_has_its_random_numbers() {
+    let logged = Logged::default();
+    // With only one subscriber, another test's thread can turn an event off for all.
+    let _second = tracing::Dispatch::new(tracing_subscriber::registry());
+    tracing::subscriber::with_default(tracing_subscriber::registry().with(logged.clone()), || {
+        let mut world = TestWorld::new(crate::pack(LARDER));
+        world.allow_failures();
+        let ada = world.join("Ada");
+        world.act(ada, "send", ()).unwrap();
+        world.advance(Duration::from_secs(1));
+    });
+    let mut lines = logged.0.lock().unwrap().clone();
+    lines.retain(|line| line.starts_with("roll") || line.contains("spoil"));
+    let cause = format!("an assertion failed: {}, in spoil (rules/main.gd:16)", &lines[0]["roll ".len()..]);
+    let undone = format!("rules/main.gd::spoil failed and was rolled back: {cause}");
+    let kept = format!("Ham is kept for an operator: {undone}");
+    assert_eq!(lines[1..], [format!("rules/main.gd::spoil has failed: {cause}"), undone, kept]);
+}
+
 /// Evaluates expressions at a `breakpoint`, and lists the parts of each result.
 struct Watches(&'static [&'static str], Vec<String>);
 
@@ -284,4 +361,9 @@ func test_it() -> void:
         &format!("\"{}\"", "é".repeat(3000)),
     ];
     assert_eq!(debugger.borrow().1, expected);
+}
+
+#[test]
+fn printt_aligns_its_values() {
+    assert_eq!(run_test("printt('é', 12345678, 'b')").printed, ["é       12345678        b"]);
 }

@@ -11,6 +11,7 @@ mod layers;
 mod local_time;
 mod manual;
 mod mistakes;
+mod operators;
 mod played_state;
 mod previous_release;
 mod project;
