@@ -7,7 +7,7 @@ import { until } from './cheat.mjs';
 
 const HOSTILE = '=1+1 <img src=x> "a\' `b` \u202egnp.exe';
 
-export function mistakes({ page, shows, press, fill, buttons, open, confirm, inspect }, cluster, signInAs) {
+export function mistakes({ page, shows, press, fill, buttons, visit, open, confirm, inspect }, cluster, signInAs) {
   const admin = (words) => cluster.run(`admin --world aurora ${words}`);
   const account = new Accounts({ edges: [cluster.nodes[0].ws], label: HOSTILE });
   const grant = (count, reason) => cluster.api('game/calls', {
@@ -112,6 +112,8 @@ export function mistakes({ page, shows, press, fill, buttons, open, confirm, ins
       });
       await shows('td', HOSTILE.replace('\u202e', '\\u202e'));
       await inspect('history');
+      // The ledger follows the grant, and the page reads it only once.
+      await until(async () => (await admin('ledger statement Second --csv')).includes('[2J'));
       await open('ledger/statement?find=Second');
       // A note is stored like an audit record, with a space for each control character.
       await shows('td', '\\u202egnp.exe [2J');
@@ -157,7 +159,7 @@ export function mistakes({ page, shows, press, fill, buttons, open, confirm, ins
       await press('Sign out', 'footer');
       await shows('#toast p', 'Signed out');
       assert.doesNotMatch(page.url() + await page.content(), /secret|announce/i);
-      await page.goto(cluster.link);
+      await visit(cluster.link);
     },
   };
 }
@@ -186,8 +188,9 @@ export const outages = ({ page, shows, press, open, inspect }, cluster) => ({
     await cluster.kill(first);
     await shows('.banner', /Node 1, which serves this page, is not responding.*Continue on node/);
     await inspect('outage');
+    // The other nodes may still be electing a leader.
+    await until(async () => (await backups(second)).verified?.at_ms > before);
     assert.equal(await status(second, ticket, 'sign-out', 'POST'), 200);
-    assert.ok((await backups(second)).verified.at_ms > before);
 
     cluster.start(first);
     await until(async () => {

@@ -13,13 +13,25 @@ export async function consoleTab(browser, origin, options) {
   page.on('pageerror', (error) => problems.push(error.stack));
   page.on('request', (it) => new URL(it.url()).hostname === '127.0.0.1' || problems.push(`it loads ${it.url()}`));
 
+  await page.addInitScript(() => {
+    window.queuedViews = 0;
+    window.navigation?.addEventListener('navigate', ({ hashChange }) => (window.queuedViews += Number(hashChange)));
+    addEventListener('hashchange', () => window.queuedViews--);
+  });
+
   const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
   const press = (name, within = 'main') => page.locator(within).getByRole('button', { name, exact: true }).click();
   const fill = (label, text) => page.getByLabel(label).last().fill(text);
   const buttons = () => page.locator('main button').allInnerTexts();
 
+  /** If only the fragment changes, `goto` can return while the page still has the last view and ticket. */
+  async function visit(url) {
+    await page.goto(url);
+    await page.waitForFunction(() => window.queuedViews <= 0);
+  }
+
   async function open(path) {
-    await page.goto(`${origin}/#/${path}`);
+    await visit(`${origin}/#/${path}`);
     await page.waitForFunction((it) => document.title.toLowerCase().startsWith(it), path.split(/[/?]/)[0]);
     await page.locator('.loading').first().waitFor({ state: 'detached' });
   }
@@ -55,5 +67,5 @@ export async function consoleTab(browser, origin, options) {
     }
   }
 
-  return { page, problems, shows, press, fill, buttons, open, confirm, inspect };
+  return { page, problems, shows, press, fill, buttons, visit, open, confirm, inspect };
 }

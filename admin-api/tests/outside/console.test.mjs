@@ -28,7 +28,7 @@ const cluster = await up(`--grid 2x1 --bots ${pictures ? 200 : 2} --webhook ${we
 const { origin, api, run, nodes } = cluster;
 const admin = (words) => run(`admin --world aurora ${words}`);
 const tab = await consoleTab(browser, origin);
-const { page, problems, shows, press, fill, buttons, open, confirm, inspect } = tab;
+const { page, problems, shows, press, fill, buttons, visit, open, confirm, inspect } = tab;
 
 async function signInAs(role, name = `a-${role}`) {
   await run(`certs operator --name ${name} --role ${role} --authority data --out ${name}`);
@@ -400,7 +400,7 @@ const steps = {
       if (post) assert.equal(await status(changes[path] ?? {}, ticket), changes[path] ? 403 : 401, path);
       if (get) assert.equal(await status(undefined, 'wrong'), path === '/world' ? 200 : 401, path);
     }
-    await page.goto(cluster.link);
+    await visit(cluster.link);
   },
 
   async 'backups are listed, and verify runs'() {
@@ -411,8 +411,7 @@ const steps = {
     await shows('.banner', 'Sound.');
     await shows('tr', /^torch.*Balanced/);
     for (let round = 0; round < 3; round++) await admin('backup --out backups --keep 2');
-    await shows('[data-name=Number]', '3');
-    assert.deepEqual(await page.locator('[data-name=Number]').allInnerTexts(), ['3', '2']);
+    await until(async () => (await page.locator('[data-name=Number]').allInnerTexts()).join() === '3,2');
     await shows('[data-name=Files]', 'Intact');
     await open('operations');
     await shows('tr', /backupDonebackup 3/);

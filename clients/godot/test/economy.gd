@@ -31,7 +31,7 @@ func _initialize() -> void:
 	await FrontierGame.kit_claim(other)
 	# The players may have started in different regions.
 	var place := _ada.goods.client.self_state
-	_admin(["player", "move", _bos_name, "--x", str(place.x - 3), "--z", str(place.z)])
+	await _admin(["player", "move", _bos_name, "--x", str(place.x - 3), "--z", str(place.z)])
 	await _find(demo, "Button", "Goods*")
 	_key(root, KEY_I)
 	_bo.open()
@@ -112,6 +112,9 @@ func _market() -> void:
 	await _fill(_ada, {"Goods": "Planks ×100", "Count": "30", "Price each": "2"})
 	await _press(_ada, ["Sell"])
 	await _sees(_ada, "You listed*")
+	# The index of wares follows the listing, and the panel asks only once.
+	while (await FrontierGame.market_browse(_bo.goods.client, "", "", "")).wares.is_empty():
+		await process_frame
 	await _press(_bo, ["Market"])
 	await _sees(_bo, "from Coins ×2")
 	await _fill(_bo, {"Name": "no such name"})
@@ -166,7 +169,7 @@ func _bank() -> void:
 
 
 func _selling_an_item() -> void:
-	_admin(["ledger", "grant", _bos_name, "crystal", "2", "--reason", "test"])
+	await _admin(["ledger", "grant", _bos_name, "crystal", "2", "--reason", "test"])
 	await _press(_bo, ["Bag"])
 	await _sees(_bo, "Crystal")
 	var crystals := _crystals()
@@ -205,7 +208,10 @@ func _crystals() -> Array:
 
 func _admin(words: Array) -> void:
 	var command := ["admin", "--ready-file", OS.get_cmdline_user_args()[0]]
-	OS.create_process(OS.get_environment("MARCHLAND_BIN"), command + words)
+	var process := OS.create_process(OS.get_environment("MARCHLAND_BIN"), command + words)
+	while OS.is_process_running(process):
+		await process_frame
+	_expect(OS.get_process_exit_code(process), 0)
 
 
 func _take(name: String) -> void:

@@ -27,8 +27,9 @@ function playwright() {
   return missing('playwright-core is not installed');
 }
 
-/** Presses a button of the question that the page asks. */
-export const answer = (page, label) => page.locator('dialog').getByRole('button', { name: label }).click();
+/** Answers the page's question by keyboard. A pointer that stayed there would hold the next button under it. */
+export const answer = (page, label) =>
+  page.locator('dialog').getByRole('button', { name: label, disabled: false }).press('Enter');
 
 /** Opens the page, which ends any session that it had without a goodbye, and enters the world by name. */
 export async function enter(page, name) {

@@ -32,6 +32,12 @@ async function player(name, viewport) {
     choose: (label, option) => field(label).selectOption({ label: option }),
     press: (label, row) => (row ? root.locator('.card', { hasText: row }) : root)
       .getByRole('button', { name: label, exact: true, disabled: false }).first().press('Enter'),
+    /** The index of wares follows a new listing, so this polls it. */
+    async finds(text) {
+      for (const end = Date.now() + 30_000; await root.getByText(text).count() === 0; await this.press('Search')) {
+        assert.ok(Date.now() < end, `the market never lists ${text}`);
+      }
+    },
     async reload() {
       await enter(page, name);
       await page.click('#economy-toggle');
@@ -125,8 +131,7 @@ async function market(ada, bo) {
   await ada.press('Sell');
   await ada.sees('You listed');
   await bo.type('Name', 'LANK');
-  await bo.press('Search');
-  await bo.sees('from Coins ×2');
+  await bo.finds('from Coins ×2');
   await bo.type('Name', 'no such name');
   await bo.press('Search');
   await bo.sees('Nothing found.');

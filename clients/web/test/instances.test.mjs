@@ -118,10 +118,7 @@ try {
 
   await page.evaluate(`other.call('party.invite', { name: '${IDA}' })`);
   await page.click('#people-toggle');
-  // A real click can be lost, because the panel rebuilds its rows whenever it refreshes.
-  for (const name of ['Party', 'Accept']) {
-    await page.locator('#people').getByRole('button', { name }).evaluate((button) => button.click());
-  }
+  for (const name of ['Party', 'Accept']) await page.locator('#people').getByRole('button', { name }).click();
   await until("other.call('party.info').then(({ members }) => members.length === 2)");
   await assert.rejects(page.evaluate("other.call('cave.enter', { level: 99 })"), /between 1 and 10/);
   await reads('You cannot enter: `level` must be between 1 and 10.');
