@@ -100,21 +100,7 @@ func toggle_people() -> void:
 
 ## Shows one button for each kind of item. A press offers to drop one item.
 func show_items(items: Array[Frontier.Item]) -> void:
-	var restore_focus := MarchlandUi.remember_focus(_items)
-	MarchlandUi.fill(_items, [])
-	for kind in DemoOre.NAMES.size():
-		var stack := items.filter(
-			func(item: Frontier.Item) -> bool:
-				return DemoOre.name_of(item.kind) == DemoOre.NAMES[kind]
-		)
-		if not stack.is_empty():
-			_items.add_child(_stack_button(kind, stack))
-	var total: Label = %Total
-	total.text = str(items.size())
-	var empty: Label = %Empty
-	empty.visible = items.is_empty()
-	_items.visible = not items.is_empty()
-	restore_focus.call()
+	MarchlandUi.redraw(_items, _draw_items.bind(items))
 
 
 func focus_items() -> void:
@@ -173,6 +159,22 @@ func keep_draft(text: String) -> void:
 func caption(control: Control, text: String) -> void:
 	var key := "" if _is_phone() else "  [%s]" % control.get_meta(&"key")
 	control.set(&"text", text + key)
+
+
+func _draw_items(items: Array[Frontier.Item]) -> void:
+	MarchlandUi.fill(_items, [])
+	for kind in DemoOre.NAMES.size():
+		var stack := items.filter(
+			func(item: Frontier.Item) -> bool:
+				return DemoOre.name_of(item.kind) == DemoOre.NAMES[kind]
+		)
+		if not stack.is_empty():
+			_items.add_child(_stack_button(kind, stack))
+	var total: Label = %Total
+	total.text = str(items.size())
+	var empty: Label = %Empty
+	empty.visible = items.is_empty()
+	_items.visible = not items.is_empty()
 
 
 func _stack_button(kind: int, stack: Array) -> Button:

@@ -10,8 +10,15 @@ signal dismissed
 
 enum Tab { FRIENDS, PARTY, GUILD, RANKING }
 
+## Buttons that leave less room for the text go below it.
+const TEXT_WIDTH_MIN := 110.0
+
 var tab := Tab.FRIENDS
 var question: MarchlandQuestion
+
+# During a redraw: the former rows by their texts, and the number of rows so far.
+var _spare_rows: Dictionary[Array, Control] = {}
+var _row_count := 0
 
 @onready var _tabs: HBoxContainer = %Tabs
 @onready var _rows: VBoxContainer = %Rows
@@ -40,17 +47,13 @@ func _unhandled_key_input(event: InputEvent) -> void:
 		dismissed.emit()
 
 
-## Runs a function that calls [method begin] and [method add_row], and keeps the keyboard's focus.
+## Shows only the rows that a function adds. It must call [method begin] first.
 func redraw(draw_rows: Callable) -> void:
-	var restore_focus := MarchlandUi.remember_focus(self)
-	draw_rows.call()
-	restore_focus.call()
+	MarchlandUi.redraw(self, _replace_rows.bind(draw_rows))
 
 
-## Removes all rows, and offers a field with these buttons. Each gets the field's text, and returns
-## whether to clear it.
+## Offers a field with these buttons. Each gets the field's text, and returns whether to clear it.
 func begin(hint := "", buttons: Dictionary[String, Callable] = {}) -> void:
-	MarchlandUi.fill(_rows, [])
 	MarchlandUi.fill(_buttons, [])
 	_form.visible = not buttons.is_empty()
 	_field.placeholder_text = hint
@@ -59,24 +62,55 @@ func begin(hint := "", buttons: Dictionary[String, Callable] = {}) -> void:
 
 
 func add_row(text: String, note := "", buttons: Dictionary[String, Callable] = {}) -> void:
+	var look := [text, note, buttons.keys()]
+	var row: Control = _spare_rows.get(look)
+	if not _spare_rows.erase(look):
+		row = _make_row(text, note, buttons.keys())
+		row.set_meta(&"look", look)
+		_rows.add_child(row)
+	row.set_meta(&"buttons", buttons)
+	_rows.move_child(row, _row_count)
+	_row_count += 1
+
+
+# Equal rows are kept, because building a hundred of them would stall the game.
+func _replace_rows(draw_rows: Callable) -> void:
+	for row in _rows.get_children():
+		_spare_rows[row.get_meta(&"look")] = row
+	_row_count = 0
+	draw_rows.call()
+	_spare_rows.clear()
+	for row: Node in _rows.get_children().slice(_row_count):
+		_rows.remove_child(row)
+		row.queue_free()
+
+
+func _make_row(text: String, note: String, labels: Array) -> Control:
 	var lines := MarchlandUi.column()
+	lines.custom_minimum_size.x = TEXT_WIDTH_MIN
 	lines.add_theme_constant_override(&"separation", 0)
 	if text:
 		lines.add_child(MarchlandUi.label(MarchlandUi.plain(text), &""))
 	if note:
 		lines.add_child(MarchlandUi.label(MarchlandUi.plain(note)))
-	var row := MarchlandUi.fill(HBoxContainer.new(), [lines])
-	for label in buttons:
-		var button := MarchlandUi.button(label, buttons[label], text)
+	var actions := HBoxContainer.new()
+	var row := MarchlandUi.line([lines, actions])
+	for label: String in labels:
+		var button := MarchlandUi.button(label, _press.bind(row, label), text)
 		button.size_flags_vertical = SIZE_SHRINK_CENTER
-		row.add_child(button)
-	_rows.add_child(row)
+		actions.add_child(button)
+	return row
+
+
+func _press(row: Control, label: String) -> void:
+	var action: Callable = row.get_meta(&"buttons")[label]
+	await action.call()
 
 
 func _open_tab(opened: Tab) -> void:
 	tab = opened
 	# Until the reply, the other tab's buttons would pass for this one's.
-	begin()
+	redraw(begin)
 	stale.emit()
 
 

@@ -12,6 +12,9 @@ const CHANGES: Dictionary[FrontierGame.GroupChange, String] = {
 }
 const FRIEND_NEWS := "%s asks to be your friend."
 const REQUEST_NEWS := "%s asks to join the guild."
+const SUMMARY := "%d invitations and requests wait for you. Open People to answer."
+## More would push the whispers that have waited out of the log.
+const REMINDERS_MAX := 3
 const TOLD_MAX := 200
 const INVITED_MAX := 100
 
@@ -21,8 +24,9 @@ var is_available := false
 var _client: MarchlandClient
 var _hud: DemoHud
 var _game: FrontierGame
-# Counts the loads, so that a slow one cannot replace a later one.
-var _loads := 0
+# One for each tab, so that a service that does not answer blocks only its own.
+var _tab_loaders: Array[MarchlandListLoader] = []
+var _invitation_loader := MarchlandListLoader.new(_reload_invitations)
 # The text and the cursor of the search for guilds. Empty before the first one.
 var _search := PackedStringArray()
 # The routes whose replies are awaited.
@@ -39,6 +43,8 @@ func _init(client: MarchlandClient, hud: DemoHud) -> void:
 	_client = client
 	_hud = hud
 	_game = FrontierGame.new(client)
+	for tab: DemoPeople.Tab in DemoPeople.Tab.values():
+		_tab_loaders.append(MarchlandListLoader.new(_load_tab.bind(tab)))
 	_game.social_guild_request.connect(_on_guild_request)
 	_game.social_guild_renamed.connect(_on_guild_renamed)
 	_game.contact.connect(_on_contact)
@@ -88,42 +94,59 @@ func _catch_up() -> void:
 			news.append(FRIEND_NEWS % contact.name)
 	for request in (await FrontierGame.guild_requests(_client)).requests:
 		news.append(REQUEST_NEWS % request.name)
-	for line in news:
-		if line not in _told:
-			_hud.add_line(line)
+	var untold := news.filter(func(line: String) -> bool: return line not in _told)
+	for line: String in untold if untold.size() <= REMINDERS_MAX else [SUMMARY % news.size()]:
+		_hud.add_line(line)
 	_told = news
 
 
 func _refresh() -> void:
-	_loads += 1
-	if not is_available or not _hud.people.visible:
-		return
-	var this_load := _loads
+	if is_available and _hud.people.visible:
+		_tab_loaders[_hud.people.tab].request()
+
+
+func _load_tab(tab: DemoPeople.Tab) -> void:
+	var reply: MarchlandReply
 	var draw_rows: Callable
-	match _hud.people.tab:
+	match tab:
 		DemoPeople.Tab.FRIENDS:
-			draw_rows = _show_friends.bind((await FrontierGame.friends_list(_client)).contacts)
+			var friends := await FrontierGame.friends_list(_client)
+			reply = friends
+			draw_rows = _show_friends.bind(friends.contacts)
 		DemoPeople.Tab.PARTY:
 			var party := await FrontierGame.party_info(_client)
 			var rows := await _invitations(FrontierGame.GroupKind.PARTY)
+			reply = party
 			draw_rows = _show_group.bind(FrontierGame.GroupKind.PARTY, party.message, rows)
 		DemoPeople.Tab.GUILD:
 			var guild := await FrontierGame.guild_info(_client)
 			var rows := await _invitations(FrontierGame.GroupKind.GUILD)
 			rows += await (_requests if guild.members else _guilds_found).call()
+			reply = guild
 			draw_rows = _show_group.bind(FrontierGame.GroupKind.GUILD, guild.message, rows)
 		DemoPeople.Tab.RANKING:
 			var top := await FrontierGame.leaderboard_top(_client, "ore", 5, 0, false)
 			var around := await FrontierGame.leaderboard_around(_client, "ore", 5, 0, false)
+			reply = top
 			draw_rows = _show_ranking.bind(top.entries + around.entries)
-	if this_load == _loads:
-		_hud.people.redraw(draw_rows)
+	if tab == _hud.people.tab:
+		_hud.people.redraw(draw_rows if reply.is_ok() else _show_refusal.bind(reply))
+
+
+func _show_refusal(reply: MarchlandReply) -> void:
+	_hud.people.begin()
+	_hud.people.add_row(MarchlandUi.refusal(reply))
 
 
 func _show_friends(contacts: Array[FrontierGame.Contact]) -> void:
 	var people := _hud.people
 	people.begin("Name", {"Add": _act_on_name.bind(FrontierGame.friends_add), "Block": _block})
-	for contact in contacts:
+	var asks := func(one: FrontierGame.Contact) -> bool:
+		return one.relation == FrontierGame.Relation.INCOMING
+	var others := contacts.filter(
+		func(one: FrontierGame.Contact) -> bool: return not asks.call(one)
+	)
+	for contact: FrontierGame.Contact in contacts.filter(asks) + others:
 		var who := [contact.name]
 		var remove := _act.bind(FrontierGame.friends_remove, who)
 		match contact.relation:
@@ -161,6 +184,12 @@ func _load_invitations() -> void:
 	for one in _listed.invitations:
 		_invited.erase(one.key)
 		_invited[one.key] = one
+
+
+# Once an invitation is listed, a later list shows whether it has ended.
+func _reload_invitations() -> void:
+	await _load_invitations()
+	_refresh()
 
 
 func _accept(route: Callable, key: String) -> void:
@@ -251,13 +280,13 @@ func _show_group(kind: FrontierGame.GroupKind, group: FrontierGame.GroupInfo, ro
 		people.add_row("You are not in a %s." % _word(FrontierGame.GroupKind, kind))
 	for row: Array in rows:
 		people.add_row.callv(row)
-	var is_leader := false
+	var own_rank := FrontierGame.GroupRank.MEMBER
 	for member in group.members:
 		if member.id == _client.welcome.character_id:
-			is_leader = member.rank == FrontierGame.GroupRank.LEADER
+			own_rank = member.rank
 	for member in group.members:
 		var rank := _word(FrontierGame.GroupRank, member.rank)
-		people.add_row(member.name, rank, _buttons_for(member, kind, is_leader))
+		people.add_row(member.name, rank, _buttons_for(member, kind, own_rank))
 
 
 func _set_message(typed: String) -> bool:
@@ -269,7 +298,7 @@ func _set_message(typed: String) -> bool:
 
 
 func _buttons_for(
-	member: FrontierGame.GroupMember, kind: FrontierGame.GroupKind, is_leader: bool
+	member: FrontierGame.GroupMember, kind: FrontierGame.GroupKind, own_rank: FrontierGame.GroupRank
 ) -> Dictionary[String, Callable]:
 	var is_party := kind == FrontierGame.GroupKind.PARTY
 	var leave := FrontierGame.party_leave if is_party else FrontierGame.guild_leave
@@ -279,11 +308,13 @@ func _buttons_for(
 	if member.id == _client.welcome.character_id:
 		return {"Leave": _ask_first.bind("Leave the %s?" % group, "Leave", leave)}
 	var buttons: Dictionary[String, Callable] = {}
-	if not is_leader:
+	if own_rank <= member.rank:
 		return buttons
-	if member.rank == FrontierGame.GroupRank.MEMBER:
+	var is_leader := own_rank == FrontierGame.GroupRank.LEADER
+	if is_leader and member.rank == FrontierGame.GroupRank.MEMBER:
 		buttons["Promote"] = _act.bind(promote, [member.name, FrontierGame.GroupRank.OFFICER])
-	else:
+	elif is_leader:
+		buttons["Demote"] = _act.bind(promote, [member.name, FrontierGame.GroupRank.MEMBER])
 		var warning := "Hand the %s over to %s? You cannot take it back." % [group, member.name]
 		var request := [member.name, FrontierGame.GroupRank.LEADER]
 		buttons["Make leader"] = _ask_first.bind(warning, "Make leader", promote, request)
@@ -339,6 +370,4 @@ func _on_invitation(invitation: FrontierGame.GroupInvitation) -> void:
 	if _invited.size() > INVITED_MAX:
 		_invited.erase(_invited.keys()[0])
 	_tell(_invitation_news(invitation))
-	# Once it is listed, a later list shows whether it has ended.
-	await _load_invitations()
-	_refresh()
+	_invitation_loader.request()

@@ -18,10 +18,16 @@ func _initialize() -> void:
 	await process_frame
 	root.size = Vector2i(1280, 720)
 	root.notify_mouse_entered()
-	for part: Callable in [
+	var parts: Array[Callable] = [
 		_a_double_click_promotes_one_rank,
 		_a_double_click_answers_one_invitation,
 		_a_double_click_keeps_the_duel_and_gathers_twice,
+		_a_redraw_loses_no_press,
+		_a_burst_of_events_asks_twice,
+		_a_failed_list_is_not_empty,
+		_ranks_have_their_buttons,
+		_many_requests_are_one_line_and_come_first,
+		_a_full_guild_fits_its_panel,
 		_people_ask_first,
 		_the_small_bag_asks_first,
 		_a_sign_in_shows_what_is_pending,
@@ -32,25 +38,21 @@ func _initialize() -> void:
 		_whispers_stay_in_reach,
 		_the_next_player_sees_nothing,
 		_the_door_is_below_the_player,
-	]:
-		await _begin()
-		await part.call()
-	print("demo slips: %s" % ("failed" if _exit_code else "ok"))
+	]
+	await _run("demo slips", parts)
 	_demo.queue_free()
 	await process_frame
 	quit(_exit_code)
 
 
-func _begin() -> void:
-	MarchlandPressGuard.hold_ms = 0
-	_client.session_ended.emit(MarchlandCode.GOODBYE, "")
-	await process_frame
-	_client.answers.clear()
-	_client.calls.clear()
+func _prepare() -> void:
 	_hud = _demo.get("hud")
 	_demo.get("sign_in").hide()
 	_hud.show()
 	_answer("fight_show", "FightState")
+	_answer("friends_list", "ContactList")
+	for route: String in ["party_info", "guild_info"]:
+		_answer(route, "GroupInfo")
 	_client.resync.emit()
 
 
@@ -97,6 +99,101 @@ func _a_double_click_keeps_the_duel_and_gathers_twice() -> void:
 	_expect_calls(str(Frontier.GATHER), 2)
 
 
+func _a_redraw_loses_no_press() -> void:
+	var items := Frontier.Items.new()
+	items.items.append(Frontier.Item.new())
+	_client.answers["inventory"] = items
+	_demo.call(&"refresh_items")
+	await _press_across(_hud, "*: drop one", _demo.call.bind(&"refresh_items"))
+	_expect(_shown(_hud, "*: drop one?"), true)
+	_key(root, KEY_ESCAPE)
+	var friends := _answer("friends_list", "ContactList", {"contacts": [_asker("Bo")]})
+	await _open("Friends")
+	friends.contacts.push_front(_asker("Cy"))
+	await _press_across(_hud, "Accept Bo", _client.push.bind("Contact", _asker("Cy")))
+	_expect_calls("friends_add", 1)
+	_expect_request("friends_add", "ByName", {"name": "Bo"})
+	_expect(_shown(_hud, "Cy"), true)
+	_client.delayed.append("party_info")
+	await _press_across(_hud, "Party tab", _client.push.bind("Contact", _asker("Cy")))
+	_expect(_shown(_hud, "Cy"), false)
+	_client.delayed.clear()
+	await _frames()
+
+
+func _a_burst_of_events_asks_twice() -> void:
+	await _flood("GroupInvitation", _invitation(), "groups_pending")
+	_expect_calls("groups_pending", 2)
+	await _open("Friends")
+	await _flood("Contact", _make("Contact"), "friends_list")
+	_expect_calls("friends_list", 2)
+
+
+func _a_failed_list_is_not_empty() -> void:
+	for route: String in ["friends_list", "party_info", "guild_info", "leaderboard_top"]:
+		_client.answers[route] = MarchlandCode.UNAVAILABLE
+	_hud.toggle_people()
+	for tab: String in ["Friends", "Party", "Guild", "Ranking"]:
+		await _press(_hud, [tab + " tab"])
+		await _frames()
+		_expect([tab, _shown(_hud.people, "The world does not answer*")], [tab, true])
+
+
+func _ranks_have_their_buttons() -> void:
+	var guild := _answer("guild_info", "GroupInfo", _group(FrontierGame.GroupRank.OFFICER))
+	await _open("Guild")
+	await _press(_hud, ["Demote Bo"])
+	_expect_request(
+		"guild_promote", "GroupPromote", {"name": "Bo", "rank": FrontierGame.GroupRank.MEMBER}
+	)
+	guild.members[0].rank = FrontierGame.GroupRank.OFFICER
+	guild.members.append(_make("GroupMember", {"id": 3, "name": "Cy"}))
+	_client.resync.emit()
+	await _frames()
+	var buttons := _hud.people.get_node("%Rows").find_children("*", "Button", true, false)
+	var keys := buttons.map(func(button: Button) -> String: return button.get_meta(&"key"))
+	_expect(keys, ["Leave Ada", "Kick Cy"])
+
+
+func _many_requests_are_one_line_and_come_first() -> void:
+	var friend := _make("Contact", {"name": "Bo", "relation": FrontierGame.Relation.FRIEND})
+	var askers := range(20).map(func(number: int) -> Object: return _asker("Cy%d" % number))
+	_answer("friends_list", "ContactList", {"contacts": [friend] + askers})
+	_client.push("ChatLine", _line(FrontierGame.ChatChannel.WHISPER, "Psst", 0))
+	_client.resync.emit()
+	_client.resync.emit()
+	var news := "20 invitations and requests wait for you. Open People to answer."
+	_expect(_log(), ["[Whisper] Bo: Psst", news])
+	await _open("Friends")
+	await _frames()
+	_expect(
+		(await _centre_of(_hud, "Accept Cy0")).y < (await _centre_of(_hud, "Remove Bo")).y, true
+	)
+
+
+func _a_full_guild_fits_its_panel() -> void:
+	var guild := _answer("guild_info", "GroupInfo", _group(FrontierGame.GroupRank.OFFICER))
+	for id in range(3, 101):
+		guild.members.append(_make("GroupMember", {"id": id, "name": "Cy%d" % id}))
+	await _open("Guild")
+	await _frames()
+	_expect((await _find(_hud, "Label", "Bo")).size.x >= DemoPeople.TEXT_WIDTH_MIN, true)
+	# Rows that are scrolled out of view must not take a double click from what is there.
+	var below := Button.new()
+	below.toggle_mode = true
+	below.size = MarchlandUi.TARGET
+	below.position = await _centre_of(_hud, "Kick Cy8") - below.size / 2.0
+	_demo.get_node("Interface").add_child(below)
+	_tap(root, below.get_global_rect().get_center(), true)
+	_expect(below.button_pressed, true)
+	below.queue_free()
+	# Building a hundred rows takes several frames' time.
+	var kept := await _find(_hud, "Button", "Kick Cy100")
+	guild.members.remove_at(2)
+	_client.resync.emit()
+	_expect([kept.is_inside_tree(), _shown(_hud, "Cy3")], [true, false])
+
+
 func _people_ask_first() -> void:
 	var friend := _make("Contact", {"name": "Bo", "relation": FrontierGame.Relation.FRIEND})
 	_answer("friends_list", "ContactList", {"contacts": [friend]})
@@ -125,7 +222,9 @@ func _the_small_bag_asks_first() -> void:
 	own.bag.worn["hand"] = _item("pickaxe", 6)
 	_demo.call(&"refresh_items")
 	_tap(root, await _click_once(_hud, "*: drop one"))
-	await _sees(_hud, "*: drop one?")
+	var question := await _find(_hud, "Label", "*: drop one?")
+	await _frames()
+	_expect(question.get_parent_control().size.y, question.size.y)
 	await _take(_hud, "small-bag")
 	_key(root, KEY_ESCAPE)
 	_expect_calls("drop", 0)
@@ -138,7 +237,6 @@ func _the_small_bag_asks_first() -> void:
 
 func _a_sign_in_shows_what_is_pending() -> void:
 	var request := _make("SocialOwnRequest", {"key": "g", "name": "Miners"})
-	var asker := _make("Contact", {"name": "Cy", "relation": FrontierGame.Relation.INCOMING})
 	var lines := [
 		_line(FrontierGame.ChatChannel.GUILD, "First", 1),
 		_line(FrontierGame.ChatChannel.GUILD, "Second", 2)
@@ -146,7 +244,7 @@ func _a_sign_in_shows_what_is_pending() -> void:
 	_answer(
 		"groups_pending", "SocialPending", {"invitations": [_invitation()], "requests": [request]}
 	)
-	_answer("friends_list", "ContactList", {"contacts": [asker]})
+	_answer("friends_list", "ContactList", {"contacts": [_asker("Cy")]})
 	_answer("match_status", "SocialMatchStatus", {"queue": "duel"})
 	_answer("chat_history", "ChatHistory", {"lines": lines})
 	_client.resync.emit()
@@ -313,6 +411,10 @@ func _group(others_rank: FrontierGame.GroupRank) -> Dictionary:
 	var own := _make("GroupMember", {"id": 1, "name": "Ada", "rank": FrontierGame.GroupRank.LEADER})
 	var other := _make("GroupMember", {"id": 2, "name": "Bo", "rank": others_rank})
 	return {"name": "Miners", "members": [own, other]}
+
+
+func _asker(name: String) -> Object:
+	return _make("Contact", {"name": name, "relation": FrontierGame.Relation.INCOMING})
 
 
 func _invitation(by := "Bo") -> Object:

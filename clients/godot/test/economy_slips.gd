@@ -14,30 +14,30 @@ func _initialize() -> void:
 	root.add_child(_client)
 	root.add_child(_screen_with(_window))
 	await process_frame
-	for part: Callable in [
+	var parts: Array[Callable] = [
 		_a_double_click_buys_one_row,
 		_a_slow_reply_and_a_double_enter_pay_once,
 		_a_row_that_moves_under_the_pointer_is_not_pressed,
+		_a_redraw_loses_no_press,
+		_an_open_list_keeps_its_entries,
+		_a_burst_of_events_asks_twice,
+		_an_emptied_page_turns_back,
+		_each_plugin_has_its_currency,
 		_destroying_and_binding_ask_first,
 		_letters_ask_first,
+		_a_long_question_keeps_its_buttons,
 		_a_letter_takes_all_chosen_goods,
 		_wrong_numbers_are_not_sent,
 		_refusals_are_for_players,
 		_a_sign_in_shows_what_is_pending,
 		_the_next_player_sees_nothing,
-	]:
-		await _begin()
-		await part.call()
-	print("economy slips: %s" % ("failed" if _exit_code else "ok"))
+		_a_late_window_shows_what_is_pending,
+	]
+	await _run("economy slips", parts)
 	quit(_exit_code)
 
 
-func _begin() -> void:
-	MarchlandPressGuard.hold_ms = 0
-	_client.session_ended.emit(MarchlandCode.GOODBYE, "")
-	await process_frame
-	_client.answers.clear()
-	_client.calls.clear()
+func _prepare() -> void:
 	_news.clear()
 	var axe := {"id": "axe", "equip": "hand", "binds": FrontierGame.Binding.EQUIP}
 	var coin := {"id": "coin", "form": FrontierGame.AssetForm.CURRENCY}
@@ -121,6 +121,99 @@ func _a_row_that_moves_under_the_pointer_is_not_pressed() -> void:
 	_expect_calls("mail_take", 1)
 
 
+func _a_redraw_loses_no_press() -> void:
+	var page := _answer("mail_list", "MailPage", {"letters": [_letter(1, 0)]})
+	var arrive := _client.push.bind("MailArrived", _make("MailArrived", {"from": "Bo"}))
+	_window.open("Mail")
+	for key: Key in [KEY_NONE, KEY_SPACE]:
+		page.letters.assign([_letter(1, 0)])
+		arrive.call()
+		page.letters.push_front(_letter(2, 0))
+		_client.calls.clear()
+		await _press_across(_window, "Take 1", arrive, key)
+		_expect_calls("mail_take", 1)
+		_expect_request("mail_take", "MailTake", {"id": 1, "lots": _lots("plank", 1)})
+	await _find(_window, "Button", "Take 2")
+	var redraw := func() -> void:
+		_goods.changed.emit()
+		await _frames()
+	_window.open("Bag")
+	await _press_across(_window, "Slot 2", _goods.changed.emit)
+	_expect(MarchlandUi.find_button(_window, "Equip ") != null, true)
+	await _drag(_window, "Slot 1", "Slot 3", redraw)
+	_expect_calls("bag_move", 1)
+	_answer("market_mine", "MarketPage", {"listings": [_listing(2)]})
+	await _press(_window, ["Market", "My listings"])
+	await _drag(_window, "coin ×2 each", "Drop to take", redraw)
+	_expect_calls("market_cancel", 1)
+
+
+func _an_open_list_keeps_its_entries() -> void:
+	_window.open("Mail")
+	await _press(_window, ["Write"])
+	var list: OptionButton = await _find(_window, "OptionButton", "Goods")
+	await _frames()
+	list.show_popup()
+	_goods.game.own.wallet.amounts["coin"] = 900
+	_goods.changed.emit()
+	await _frames()
+	_expect(list.get_item_text(2).left(3), "axe")
+	list.get_popup().index_pressed.emit(2)
+	list.get_popup().hide()
+	await _frames()
+	_expect([list.selected, list.text.left(3)], [3, "axe"])
+
+
+# Each call counts against the rate limit, and those beyond it delay the player's movement.
+func _a_burst_of_events_asks_twice() -> void:
+	var sale := _make("MarketSold", {"lot": _lots("plank", 1)[0], "proceeds": 2})
+	await _flood("MarketSold", sale, "market_sales")
+	_expect_calls("market_sales", 2)
+	_expect(_news.size(), 100)
+	_window.open("Mail")
+	await _flood("MailArrived", _make("MailArrived"), "mail_list")
+	_expect_calls("mail_list", 2)
+	_window.open("Bank")
+	await _flood("BankChanged", _make("BankChanged"), "guild_bank_show")
+	_expect_calls("guild_bank_show", 2)
+
+
+func _an_emptied_page_turns_back() -> void:
+	var first := _answer("mail_list", "MailPage", {"letters": [_letter(2, 0)], "next": 1})
+	var second := _make("MailPage", {"letters": [_letter(1, 0)]})
+	_window.open("Mail")
+	_client.answers["mail_list"] = func(request: PackedByteArray) -> Object:
+		return second if request else first
+	_client.delayed.append("mail_list")
+	await _press(_window, ["Next page"])
+	# The reload for an event must not undo the turn.
+	_client.push("MailArrived", _make("MailArrived"))
+	_client.delayed.clear()
+	await _frames()
+	_expect(MarchlandUi.find_button(_window, "Take 1") != null, true)
+	second.letters.clear()
+	_client.push("MailArrived", _make("MailArrived"))
+	await _frames()
+	_expect([_shown(_window, "No letters."), _shown(_window, "Bo")], [false, true])
+
+
+func _each_plugin_has_its_currency() -> void:
+	_answer("mail_terms", "MailTerms", {"postage": _lots("shell", 0)[0]})
+	_answer("market_terms", "MarketTerms", {"listing_fee": _lots("gem", 0)[0]})
+	_answer("mail_list", "MailPage", {"letters": [_letter(1, 300)]})
+	_answer("market_search", "MarketPage", {"listings": [_listing(2)]})
+	var sale := _make("MarketSold", {"lot": _lots("plank", 3)[0], "proceeds": 6})
+	_client.push("MarketSold", sale)
+	_expect(_news, ["You sold Planks ×3 for gem ×6."])
+	for step: Array in [
+		["Mail", "Costs shell ×300"], ["Market", "from gem ×2"], ["Show plank", "gem ×2 each"]
+	]:
+		_window.open()
+		await _press(_window, [step[0]])
+		await _frames()
+		_expect([step, _shown(_window, step[1])], [step, true])
+
+
 func _destroying_and_binding_ask_first() -> void:
 	_window.open("Bag")
 	await _press(_window, ["Slot 1"])
@@ -144,6 +237,14 @@ func _letters_ask_first() -> void:
 	await _frames()
 	_expect(_shown(_window, "Delete the letter*"), false)
 	_expect_calls("mail_delete", 1)
+
+
+func _a_long_question_keeps_its_buttons() -> void:
+	_window.open()
+	_goods.confirm.call("Planks ×1, ".repeat(200), "Pay")
+	await _frames()
+	_expect(_window.size, MarchlandEconomy.SIZE)
+	_expect(_window.get_global_rect().has_point(await _centre_of(_window, "Pay question")), true)
 
 
 func _a_letter_takes_all_chosen_goods() -> void:
@@ -237,6 +338,16 @@ func _the_next_player_sees_nothing() -> void:
 	_expect(_texts(_window).filter(func(text: String) -> bool: return "Bo" in text), [])
 	_expect("A secret" in _texts(_window), false)
 	_expect_calls("mail_take", 0)
+
+
+func _a_late_window_shows_what_is_pending() -> void:
+	var asker := _make("EconomyTradeAsker", {"partner": 9, "name": "Bo"})
+	_answer("trade_requests", "EconomyTradeRequests", {"requests": [asker]})
+	_client.get("_session").state = MarchlandSession.State.PLAYING
+	var late := MarchlandEconomy.new(_goods)
+	root.add_child(late)
+	await _frames()
+	_expect(_news, ["Bo asks to trade."])
 
 
 func _refuses(button: String, advice: String) -> void:

@@ -110,20 +110,26 @@ func _type(window: Node, name: String, text: String) -> LineEdit:
 
 func _key(screen: Viewport, key: Key, unicode := 0) -> void:
 	for is_down: bool in [true, false]:
-		var event := InputEventKey.new()
-		event.keycode = key
-		event.physical_keycode = key
-		event.unicode = unicode
-		event.pressed = is_down
-		screen.push_input(event)
+		_move_key(screen, key, is_down, unicode)
+
+
+func _move_key(screen: Viewport, key: Key, is_down: bool, unicode := 0) -> void:
+	var event := InputEventKey.new()
+	event.keycode = key
+	event.physical_keycode = key
+	event.unicode = unicode
+	event.pressed = is_down
+	screen.push_input(event)
 
 
 # The target is looked up during the drag, because a drop zone shows only then.
-func _drag(window: Node, from: String, to: String) -> void:
+func _drag(window: Node, from: String, to: String, after_press := Callable()) -> void:
 	var screen := window.get_viewport()
 	var start := await _centre_of(window, from)
 	_point(screen, start)
 	_click(screen, start, true)
+	if after_press:
+		await after_press.call()
 	_point(screen, start + Vector2(12, 0), Vector2(12, 0))
 	_expect(screen.gui_is_dragging(), true)
 	var end := await _centre_of(window, to)

@@ -2,7 +2,8 @@ class_name ScriptedClient
 extends MarchlandClient
 ## A client of the demo's routes without a connection.
 
-## By route: a message, a refusal's text or a code. Any other route is unknown.
+## By route: a message, a refusal's text, a code, or a function of the request that returns one.
+## Any other route is unknown.
 var answers: Dictionary[String, Variant] = {}
 ## The latest request of each route.
 var requests: Dictionary[String, PackedByteArray] = {}
@@ -33,6 +34,8 @@ func act(code: int, body := PackedByteArray(), reply := MarchlandReply.new()) ->
 	while route in delayed:
 		await get_tree().process_frame
 	var answer: Variant = answers.get(route, MarchlandCode.UNKNOWN_ACTION)
+	if answer is Callable:
+		answer = answer.call(requests[route])
 	if answer is int:
 		reply.complete(answer, [])
 	elif answer is String:

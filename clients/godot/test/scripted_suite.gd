@@ -6,6 +6,28 @@ var _client: ScriptedClient
 var _goods: MarchlandGoods
 
 
+# Runs each part in a new session, and prints the result.
+func _run(suite: String, parts: Array[Callable]) -> void:
+	for part in parts:
+		await _begin()
+		await part.call()
+	print("%s: %s" % [suite, "failed" if _exit_code else "ok"])
+
+
+func _begin() -> void:
+	MarchlandPressGuard.hold_ms = 0
+	_client.session_ended.emit(MarchlandCode.GOODBYE, "")
+	await process_frame
+	_client.answers.clear()
+	_client.calls.clear()
+	_prepare()
+
+
+# Sets up what all parts of a suite need in their session.
+func _prepare() -> void:
+	pass
+
+
 func _answer(route: String, type := "Empty", fields := {}) -> Object:
 	_client.answers[route] = _make(type, fields)
 	return _client.answers[route]
@@ -43,6 +65,34 @@ func _asks(window: Node, button: String, question: String, route: String) -> voi
 		if keys.size() == 1:
 			_expect(_focused(window), button)
 	_expect_calls(route, 1)
+
+
+# Holds a button down with the mouse or with Space, while `redraw` rebuilds its panel.
+func _press_across(window: Node, button: String, redraw: Callable, key := KEY_NONE) -> void:
+	var screen := window.get_viewport()
+	await _frames()
+	var at := await _centre_of(window, button)
+	_point(screen, at)
+	(await _find(window, "Button", button)).grab_focus()
+	for is_down: bool in [true, false]:
+		if key == KEY_NONE:
+			_click(screen, at, is_down)
+		else:
+			_move_key(screen, key, is_down)
+		if is_down:
+			redraw.call()
+		await _frames()
+
+
+# Delivers a hundred events while `route` has no reply.
+func _flood(type: String, event: Object, route: String) -> void:
+	await _frames()
+	_client.calls.clear()
+	_client.delayed.append(route)
+	for each in 100:
+		_client.push(type, event)
+	_client.delayed.clear()
+	await _frames()
 
 
 func _take(window: Node, name: String) -> void:

@@ -95,11 +95,22 @@ func _guards(button: Button) -> bool:
 func _buttons_at(point: Vector2) -> Array:
 	var found := []
 	var parent := get_parent() as Control
-	if not parent.is_visible_in_tree() or not point.is_finite():
-		return found
-	for button: Button in parent.find_children("*", "Button", true, false):
-		if button.is_visible_in_tree() and _guards(button):
-			var box := button.get_global_transform_with_canvas() * Rect2(Vector2.ZERO, button.size)
-			if box.has_point(point):
-				found.append([button.get_meta(&"key", button.get_instance_id()), button.text])
+	if parent.is_visible_in_tree() and point.is_finite():
+		_collect(parent, point, false, found)
 	return found
+
+
+# It runs for each frame, so it skips the rows of a list that do not have the point.
+func _collect(node: Node, point: Vector2, is_in_list: bool, found: Array) -> void:
+	var control := node as Control
+	if control != null:
+		var box := control.get_global_transform_with_canvas() * Rect2(Vector2.ZERO, control.size)
+		is_in_list = is_in_list or control is ScrollContainer
+		var is_elsewhere := is_in_list and control is Container and not box.has_point(point)
+		if is_elsewhere or not control.is_visible_in_tree():
+			return
+		var button := control as Button
+		if button != null and box.has_point(point) and _guards(button):
+			found.append([button.get_meta(&"key", button.get_instance_id()), button.text])
+	for child in node.get_children():
+		_collect(child, point, is_in_list, found)

@@ -8,9 +8,12 @@ extends CenterContainer
 signal answered(is_yes: bool)
 
 const _WIDTH := 210.0
+## A longer text scrolls, so that the buttons stay on a small screen.
+const _TEXT_HEIGHT_MAX := 200.0
 const _COVERED_ALPHA := 0.06
 
 var _text := MarchlandUi.label("", &"Title")
+var _scroll := ScrollContainer.new()
 var _no := MarchlandUi.button("Cancel", answered.emit.bind(false), "question")
 var _yes := MarchlandUi.button("Yes", answered.emit.bind(true), "question")
 
@@ -20,8 +23,11 @@ func _init() -> void:
 	_text.horizontal_alignment = HORIZONTAL_ALIGNMENT_CENTER
 	_text.custom_minimum_size.x = _WIDTH
 	_text.size.x = _WIDTH
+	_text.resized.connect(_fit, CONNECT_DEFERRED)
+	_scroll.horizontal_scroll_mode = ScrollContainer.SCROLL_MODE_DISABLED
+	_scroll.add_child(_text)
 	var buttons := MarchlandUi.fill(HBoxContainer.new(), [_no, _yes].map(MarchlandUi.wide))
-	add_child(MarchlandUi.column([_text, buttons]))
+	add_child(MarchlandUi.column([_scroll, buttons]))
 	_keep_focus(_no, _yes)
 	_keep_focus(_yes, _no)
 	hide()
@@ -47,6 +53,8 @@ func ask(text: String, verb: String) -> bool:
 		return false
 	var restore_focus := MarchlandUi.remember_focus(host)
 	_text.text = MarchlandUi.plain(text)
+	_scroll.scroll_vertical = 0
+	_fit()
 	_yes.text = verb
 	_yes.set_meta(&"key", verb + " question")
 	_cover(true)
@@ -68,6 +76,10 @@ func _cover(is_asking: bool) -> void:
 	for other in get_parent().get_children():
 		if other is Control and other != self:
 			(other as Control).modulate.a = _COVERED_ALPHA if is_asking else 1.0
+
+
+func _fit() -> void:
+	_scroll.custom_minimum_size.y = minf(_text.get_minimum_size().y, _TEXT_HEIGHT_MAX)
 
 
 func _keep_focus(from: Control, to: Control) -> void:
