@@ -101,13 +101,26 @@ export function keepClicks() {
   const buttonAt = (target) => (target instanceof Element ? target.closest('button') : null);
   /** @type {Element|null} */
   let pressed = null;
-  addEventListener('mousedown', ({ target, button }) => (pressed = button === 0 ? buttonAt(target) : null), true);
-  addEventListener('mouseup', (event) => {
+
+  /** @param {MouseEvent|KeyboardEvent} event */
+  function release(event) {
     const released = buttonAt(event.target);
     if (pressed && !pressed.isConnected && released && nameOf(released) === nameOf(pressed)) {
+      // After a long press, the key's repeats have armed the namesake too.
+      if (event instanceof KeyboardEvent) event.preventDefault();
       released.dispatchEvent(new MouseEvent('click', event));
     }
     pressed = null;
+  }
+
+  addEventListener('mousedown', ({ target, button }) => (pressed = button === 0 ? buttonAt(target) : null), true);
+  addEventListener('mouseup', release, true);
+  // Space clicks at its release too. By then, `keepFocus` has moved the focus to the namesake.
+  addEventListener('keydown', ({ key, repeat, target }) => {
+    if (key === ' ' && !repeat) pressed = buttonAt(target);
+  }, true);
+  addEventListener('keyup', (event) => {
+    if (event.key === ' ') release(event);
   }, true);
 }
 

@@ -4,6 +4,7 @@
 import { CURRENCY, iconOf } from './economy-goods.js';
 import { needNumber, number, numberIn, pager, picker } from './economy-ui.js';
 import { waresView } from './economy-wares.js';
+import { oneAtATime } from './loader.js';
 import { button, column, fill, hint, labelled, line, row, tabs } from './ui.js';
 
 /** @import { Lot, MarketListing, MarketSold } from './demo-types.js' */
@@ -31,16 +32,18 @@ export function marketPanel(goods) {
   const selling = line(...pick.fields, labelled('Price each', price), pick.button('Sell', sell));
   selling.hidden = true;
   wanted.oninput = goods.changed;
+  /** @type {MarketSold[]} the events since the last call of `market.sales`, for a world that lacks that route */
+  const sold = [];
+  const catchUp = oneAtATime(tellSales);
   goods.client.onEvent('MarketSold', (sale) => {
-    tellSales([sale]);
+    sold.push(sale);
+    catchUp();
     if (views.checkVisibility()) loadList();
   });
 
-  /**
-   * The server keeps each sale until it is fetched, so that one is told once, also after a sign-in.
-   * @param {MarketSold[]} ifUnanswered
-   */
-  async function tellSales(ifUnanswered = []) {
+  /** The server keeps each sale until it is fetched, so that one is told once, also after a sign-in. */
+  async function tellSales() {
+    const ifUnanswered = sold.splice(0);
     const { sales } = await goods.client.call('market.sales').catch(() => ({ sales: ifUnanswered }));
     for (const { lot, proceeds } of sales) goods.news(`You sold ${goods.text([lot])} for ${goods.money(proceeds)}.`);
   }
@@ -95,5 +98,5 @@ export function marketPanel(goods) {
     fill(list, pages.buttons(), rows?.length === 0 && hint('No listings.'), ...(rows ?? []));
   }
 
-  return { root: column(views, wares.root, buying, selling, fees, list), draw, load, catchUp: tellSales };
+  return { root: column(views, wares.root, buying, selling, fees, list), draw, load, catchUp };
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // The fields and lists that the economy's panels share.
 
+import { oneAtATime } from './loader.js';
 import { button, fill, labelled, line, make } from './ui.js';
 
 /** @import { Lot } from './demo-types.js' */
@@ -43,7 +44,12 @@ export function needNumber(goods, field, most = NUMBER_MAX, least = 1n) {
  */
 export function setOptions(select, options, ifNone = 'Choose…') {
   const chosen = select.value;
-  fill(select, new Option(ifNone, ''), ...options.map(([text, id]) => new Option(text, id, false, id === chosen)));
+  const all = [[ifNone, ''], ...options];
+  // New elements would reset the highlight of an open list.
+  if (all.length !== select.length || all.some(([, id], at) => select.options[at].value !== id)) {
+    fill(select, ...all.map(([text, id]) => new Option(text, id, false, id === chosen)));
+  }
+  for (const [at, [text]] of all.entries()) if (select.options[at].text !== text) select.options[at].text = text;
 }
 
 /** @type {(lot: Lot) => string} */
@@ -87,20 +93,41 @@ export function picker(goods, available = () => goods.held()) {
  * @param {(from: Cursor) => Promise<[Entry[], Cursor]|undefined>} fetch - the entries, and the next page's cursor
  */
 export function pager(goods, first, fetch) {
-  let [cursors, next, loads] = [[first], first, 0];
+  let cursors = [first];
+  let next = first;
+  /** @type {Cursor[]|undefined} those of the page that the player has last asked for */
+  let wanted;
+
+  /** @returns {Promise<void>} */
+  async function fetchWanted() {
+    const asked = wanted;
+    const page = asked && await fetch(asked[asked.length - 1]);
+    if (!asked || asked !== wanted) return;
+    if (!page) return void (wanted = cursors);
+    const [entries, following] = page;
+    // An empty last page would pass for an empty list.
+    if (entries.length === 0 && !following && asked.length > 1) {
+      wanted = asked.slice(0, -1);
+      return fetchWanted();
+    }
+    cursors = asked;
+    next = following;
+    pages.entries = entries;
+    goods.changed();
+  }
+
+  const request = oneAtATime(fetchWanted);
   const pages = {
     /** @type {Entry[]|undefined} undefined until the first reply */
     entries: undefined,
-    async load(wanted = cursors) {
-      const serial = ++loads;
-      const page = await fetch(wanted[wanted.length - 1]);
-      if (!page || serial !== loads) return;
-      [cursors, pages.entries, next] = [wanted, ...page];
-      goods.changed();
+    /** Fetches the same page again, or another one. */
+    load(page = wanted ?? cursors) {
+      wanted = page;
+      return request();
     },
     /** Forgets the page, and ignores any reply that is under way. */
     clear() {
-      loads++;
+      wanted = undefined;
       cursors = [first];
       next = first;
       pages.entries = undefined;

@@ -1,7 +1,8 @@
 // @ts-check
 // The panel with tabs for friends, the party, the guild and the leaderboard. It knows nothing of the game.
 
-import { button, element, fill, focusOpenTab, hint, make, tabs } from './ui.js';
+import { oneAtATime } from './loader.js';
+import { button, element, fill, focusOpenTab, hint, line, make, tabs } from './ui.js';
 import { explain } from './words.js';
 
 /**
@@ -11,16 +12,15 @@ import { explain } from './words.js';
  */
 
 export class People {
-  #tabs;
+  /** @type {Record<string, () => Promise<void>>} by tab, so that a service that does not answer blocks only its own */
+  #loaders = {};
   #tab;
   #field = /** @type {HTMLInputElement} */ (element('people-text'));
-  /** Counts the loads, so that a slow one cannot replace a later one. */
-  #loads = 0;
   #shown = '';
 
   /** @param {Record<string, () => Promise<Sheet>>} tabs - each fetches what it shows */
   constructor(tabs) {
-    this.#tabs = tabs;
+    for (const [tab, fetch] of Object.entries(tabs)) this.#loaders[tab] = oneAtATime(() => this.#load(tab, fetch));
     this.#tab = Object.keys(tabs)[0];
     element('people-form').onsubmit = (event) => event.preventDefault();
   }
@@ -40,17 +40,23 @@ export class People {
   }
 
   async refresh() {
-    if (element('people').hidden) return;
-    const load = ++this.#loads;
-    /** @type {(error: Error) => Sheet} */
-    const failure = (error) => ({ rows: [{ text: explain(error) }] });
-    const { rows, field, buttons } = await this.#tabs[this.#tab]().catch(failure);
-    // Replacing a button while it is pressed would swallow the click, so equal content stays in place.
+    if (!element('people').hidden) await this.#loaders[this.#tab]();
+  }
+
+  /** @type {(tab: string, fetch: () => Promise<Sheet>) => Promise<void>} */
+  async #load(tab, fetch) {
+    const sheet = await fetch().catch((error) => ({ rows: [{ text: explain(error) }] }));
+    if (tab === this.#tab) this.#show(sheet);
+  }
+
+  /** @param {Sheet} sheet */
+  #show({ rows, field, buttons }) {
+    // Equal content stays in place, with any text that the player has selected.
     const content = JSON.stringify([this.#tab, rows, field, buttons], (_, it) => (it instanceof Function ? '' : it));
-    if (load !== this.#loads || content === this.#shown) return;
+    if (content === this.#shown) return;
     this.#shown = content;
     const items = rows.map(({ text, note = '', key = text, buttons }) =>
-      make('li', {}, make('span', {}, text, hint(note)), ...this.#buttons(buttons, `${this.#tab} ${key}`)));
+      make('li', {}, make('span', {}, text, hint(note)), line(...this.#buttons(buttons, `${this.#tab} ${key}`))));
     fill(element('people-rows'), ...items);
     element('people-form').hidden = field === undefined;
     this.#field.placeholder = this.#field.ariaLabel = field ?? '';
@@ -62,7 +68,9 @@ export class People {
   /** @param {string} tab */
   #open(tab) {
     this.#tab = tab;
-    fill(element('people-tabs'), ...tabs(Object.keys(this.#tabs), tab, (name) => this.#open(name)));
+    fill(element('people-tabs'), ...tabs(Object.keys(this.#loaders), tab, (name) => this.#open(name)));
+    // Until the reply, the other tab's buttons would pass for this one's.
+    this.#show({ rows: [] });
     this.refresh();
   }
 

@@ -3,6 +3,7 @@
 
 import { Chat, HELP } from './chat.js';
 import { Code } from './codec.js';
+import { oneAtATime } from './loader.js';
 import { People } from './people.js';
 import { confirm } from './ui.js';
 import { Waiting } from './waiting.js';
@@ -11,6 +12,9 @@ import { explain } from './words.js';
 /** @import { Contact, GameTypes, GroupInvitation, GroupMember, SocialOwnRequest } from './demo-types.js' */
 /** @import { Buttons, Row, Sheet } from './people.js' */
 
+/** More would push the whispers that have waited out of sight. */
+const REMINDERS_MAX = 3;
+const RANKS = ['Member', 'Officer', 'Leader'];
 const CHANGES = {
   Joined: 'joined', Left: 'left', Kicked: 'was removed from', Ranked: 'has a new rank in', Motd: 'set the message of',
 };
@@ -86,16 +90,18 @@ export class Social {
       ...requests.map(({ text }) => asksToJoin(text)),
       ...this.#invitations.all.values().map(invites),
     ];
-    for (const text of reminders) this.#page.hud.news(text, true);
+    const untold = reminders.filter((text) => this.#page.hud.isNew(text));
+    const summary = `${reminders.length} invitations and requests wait for you. Open People to answer.`;
+    for (const text of untold.length > REMINDERS_MAX ? [summary] : untold) this.#page.hud.line('', text);
   }
 
   /** What is known stays if the world lacks the route, or its rate limit is reached. */
-  async #loadPending() {
+  #loadPending = oneAtATime(async () => {
     const pending = await this.#client.call('groups.pending').catch(() => undefined);
     if (!pending) return;
     this.#invitations.setList(pending.invitations.map((one) => [one.key, one]));
     this.#ownRequests = pending.requests;
-  }
+  });
 
   /** @type {(kind: 'party'|'guild', key: string) => Promise<void>} */
   async #accept(kind, key) {
@@ -143,6 +149,7 @@ export class Social {
         }
       }
     };
+    contacts.sort((one, other) => Number(other.relation === 'Incoming') - Number(one.relation === 'Incoming'));
     return {
       rows: [...contacts.map(row), { text: '', note: HELP }],
       field: 'Name',
@@ -158,8 +165,9 @@ export class Social {
     const { name, motd, members } = await this.#client.call(`${kind}.info`);
     /** @type {Buttons} */
     const buttons = { Invite: (name) => this.#do(`${kind}.invite`, { name }) };
+    const pending = await this.#pendingRows(kind);
     if (members.length === 0) {
-      const rows = [{ text: `You are not in a ${kind}.` }, ...await this.#pendingRows(kind)];
+      const rows = [{ text: `You are not in a ${kind}.` }, ...pending];
       if (kind === 'party') return { rows, field: 'Name', buttons };
       return {
         rows: [...rows, ...await this.#guildsFound()],
@@ -171,7 +179,7 @@ export class Social {
       };
     }
     const leaving = `Leave the ${kind}?${members.length === 1 ? ' It ends with its last member.' : ''}`;
-    const isLeader = members.some((one) => one.rank === 'Leader' && this.#isSelf(one));
+    const ownRank = members.find((one) => this.#isSelf(one))?.rank ?? 'Member';
     /**
      * @param {GroupMember} member
      * @returns {Buttons}
@@ -179,19 +187,20 @@ export class Social {
     const actions = (member) => {
       const { name, rank } = member;
       if (this.#isSelf(member)) return asking('Leave', leaving, () => this.#do(`${kind}.leave`));
-      if (!isLeader) return {};
-      const promote = () => this.#do(`${kind}.promote`, { name, rank: rank === 'Member' ? 'Officer' : 'Leader' });
-      const handOver = asking('Make leader', `Make ${name} the leader? You will no longer lead the ${kind}.`, promote);
+      if (RANKS.indexOf(ownRank) <= RANKS.indexOf(rank)) return {};
+      const rankAs = (/** @type {GroupMember['rank']} */ rank) => () => this.#do(`${kind}.promote`, { name, rank });
+      const warning = `Make ${name} the leader? You will no longer lead the ${kind}.`;
       const kick = asking('Kick', `Remove ${name} from the ${kind}?`, () => this.#do(`${kind}.kick`, { name }));
-      return { ...(rank === 'Member' ? { Promote: promote } : handOver), ...kick };
+      if (ownRank !== 'Leader') return kick;
+      if (rank === 'Member') return { Promote: rankAs('Officer'), ...kick };
+      return { Demote: rankAs('Member'), ...asking('Make leader', warning, rankAs('Leader')), ...kick };
     };
     const rows = members.map((one) => ({ text: one.name, note: one.rank.toLowerCase(), buttons: actions(one) }));
-    // A party of one is still free to accept another's invitation.
-    const invitations = kind === 'party' && members.length === 1 ? await this.#pendingRows(kind) : [];
-    if (kind === 'party') return { rows: [...rows, ...invitations], field: 'Name', buttons };
-    buttons['Set message'] = (text) => this.#do('guild.set_motd', { text });
-    const requests = members.some((one) => one.rank !== 'Member' && this.#isSelf(one)) ? await this.#requests() : [];
-    return { rows: [{ text: name, note: motd }, ...requests, ...rows], field: 'Name or text', buttons };
+    if (kind === 'party') return { rows: [...pending, ...rows], field: 'Name', buttons };
+    buttons['Set message'] = async (text) => (text !== '' || await confirm("Clear the guild's message?", 'Set message'))
+      && this.#do('guild.set_motd', { text });
+    const requests = ownRank === 'Member' ? [] : await this.#requests();
+    return { rows: [{ text: name, note: motd }, ...pending, ...requests, ...rows], field: 'Name or text', buttons };
   }
 
   /** @type {(kind: 'party'|'guild') => Promise<Row[]>} */

@@ -12,12 +12,13 @@ import { DemoMock, lot } from './demo-world.mjs';
 import { startMock } from './mock.mjs';
 
 const STEP_MS = 30_000;
+const LAPTOP = { width: 1100, height: 720 };
 const MARKUP = '<img src=x onerror=alert(1)> "it\'s" \u001b[31m';
 const browser = await launch();
 const mock = await startMock({ bots: 0 });
 after(() => browser.close().finally(mock.stop));
 // Loading the page takes longer than most tests do, so they share it. Each has its own world and session.
-const page = await browser.newPage({ viewport: { width: 1100, height: 720 } });
+const page = await browser.newPage({ viewport: LAPTOP });
 const problems = [];
 page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
 page.on('dialog', () => problems.push('a player has run a script'));
@@ -60,6 +61,8 @@ class Player {
   async press(...names) {
     for (const name of names) {
       const button = name.click ? name : this.button(name);
+      // A reply that moves the button under the pointer would hold it again.
+      await until(() => page.evaluate('!marchland.connected || marchland.session.unacked === 0'));
       await until(async () => (await button.isEnabled()) || page.clock.runFor(500));
       await button.click();
     }
@@ -151,6 +154,120 @@ test('a redraw during a click does not lose it', async (t) => {
   assert.deepEqual(ada.world.calls('market.buy'), [{ listing: 'cheap', count: 1n }]);
 });
 
+test('a redraw loses neither a press of Space nor an open list', async (t) => {
+  const ada = await play(t, market);
+  async function redraw(from) {
+    ada.world.tell('MailArrived', { from });
+    await ada.sees(`You have mail from ${from}.`, '#economy');
+  }
+  await ada.press('Goods I', 'Vendor');
+  await ada.button('Buy').focus();
+  await page.clock.runFor(500);
+  await page.keyboard.down('Space');
+  await redraw('Bo');
+  await page.keyboard.up('Space');
+  await ada.settle();
+  assert.equal(ada.world.calls('vendor.accept').length, 1);
+
+  await ada.press('Market', 'My listings');
+  await ada.field('Goods').click();
+  await page.keyboard.press('ArrowDown');
+  await redraw('Cy');
+  for (const key of ['ArrowDown', 'Enter']) await page.keyboard.press(key);
+  assert.equal(await ada.field('Goods').inputValue(), 'hat 7');
+});
+
+test('a burst of events fetches a list twice', async (t) => {
+  const ada = await play(t);
+  const { world } = ada;
+  async function flood(event, route) {
+    await ada.settle();
+    const before = world.calls(route).length;
+    for (let count = 0; count < 200; count++) world.tell(event, {});
+    world.tell('FightNews', { text: `after ${event}` });
+    await ada.sees(`after ${event}`, '#log');
+    await ada.settle();
+    assert.ok(world.calls(route).length - before <= 2, `${world.calls(route).length - before} calls of ${route}`);
+  }
+  await flood('MarketSold', 'market.sales');
+  await flood('GroupInvitation', 'groups.pending');
+  await ada.press('People P');
+  await flood('Contact', 'friends.list');
+  await ada.press('Goods I', 'Mail');
+  await flood('MailArrived', 'mail.list');
+});
+
+test('an event does not undo the turn of a page, and an emptied page turns back', async (t) => {
+  const older = [{ id: 1n, text: 'older' }];
+  const ada = await play(t, (world) => (world.routes['mail.list'] = ({ from }) =>
+    (from ? { letters: older } : { letters: [{ id: 2n, text: 'newer' }], next: 1n })));
+  await ada.press('Goods I', 'Mail');
+  await ada.button('Next page').waitFor();
+  const resume = ada.world.stall();
+  ada.world.tell('MailArrived', { from: 'Bo' });
+  await ada.press('Next page');
+  await ada.settle();
+  resume();
+  await ada.sees('You have mail from Bo.');
+  await ada.settle();
+  assert.match(await page.innerText('#economy'), /older/);
+  older.pop();
+  await ada.press('Delete');
+  await ada.answer('Delete');
+  await ada.sees('newer');
+});
+
+test("a tab of People never has the previous tab's buttons", async (t) => {
+  const ada = await play(t);
+  await ada.press('People P', 'Party');
+  await ada.button('Invite').waitFor();
+  const resume = ada.world.stall();
+  await ada.press('Guild');
+  assert.equal(await page.locator('#people :is(li, form button):visible').count(), 0);
+  resume();
+  await ada.sees('You are not in a guild.');
+});
+
+test('each rank has its buttons, and a member can still answer invitations', async (t) => {
+  const ada = await play(t);
+  const { routes, session: { entity } } = ada.world;
+  const members = [member(entity.id, 'Ada', 'Leader'), member(98, 'Bo', 'Officer'), member(99, 'Cy', 'Member')];
+  routes['guild.info'] = { members };
+  routes['groups.pending'] = { invitations: [{ kind: 'Guild', key: 'guild smiths', name: 'Smiths', by: 'Di' }] };
+  routes['guild.promote'] = () => void (members[0].rank = 'Officer');
+  await ada.press('People P', 'Guild', 'Demote');
+  await ada.button('Demote').waitFor({ state: 'detached' });
+  assert.deepEqual(ada.world.calls('guild.promote'), [{ name: 'Bo', rank: 'Member' }]);
+  assert.deepEqual(await page.locator('#people li button').allTextContents(), ['Accept', 'Decline', 'Leave', 'Kick']);
+});
+
+test('a full guild leaves its names readable and its form in view on a phone', async (t) => {
+  const ada = await play(t);
+  const { routes, session: { entity } } = ada.world;
+  const officers = Array.from({ length: 99 }, (_, at) => member(1000 + at, `Bo${at}`, 'Officer'));
+  routes['guild.info'] = { members: [member(entity.id, 'Ada', 'Leader'), ...officers] };
+  await ada.press('People P', 'Guild');
+  await ada.sees('Bo0');
+  await page.setViewportSize({ width: 390, height: 844 });
+  t.after(() => page.setViewportSize(LAPTOP));
+  const [name, kick, field, panel] = await Promise.all(
+    [page.getByText('Bo0'), ada.button('Kick'), ada.field('Name or text'), page.locator('#people')]
+      .map((it) => it.boundingBox()));
+  assert.ok(name.width >= 80, `a name has ${name.width} px`);
+  assert.ok(kick.x + kick.width <= panel.x + panel.width && field.y + field.height <= panel.y + panel.height);
+});
+
+test('many requests are one line of the log, and come first in their list', async (t) => {
+  const askers = Array.from({ length: 20 }, (_, at) => ({ id: BigInt(at), name: `Cy${at}`, relation: 'Incoming' }));
+  const contacts = [{ id: 99n, name: 'Bo', relation: 'Friend' }, ...askers];
+  const ada = await play(t, (world) => (world.routes['friends.list'] = { contacts }));
+  await ada.settle();
+  assert.deepEqual(await page.locator('#log li').allTextContents(),
+    ['Welcome to mock, Ada.', '20 invitations and requests wait for you. Open People to answer.']);
+  await ada.press('People P');
+  assert.match(await page.locator('#people li').first().textContent(), /^Cy0/);
+});
+
 test('a button waits for a slow reply, and then for the player to see it', async (t) => {
   const ada = await play(t, market);
   await ada.press('Goods I', 'Vendor');
@@ -208,7 +325,7 @@ test('a double click promotes to officer or joins a party, and does no more', as
   await ada.sees('leader', '#people');
   await ada.clickAgain();
   await ada.press('Guild', 'Promote');
-  await until(() => ada.isOver('Make leader'));
+  await ada.button('Make leader').waitFor();
   await ada.clickAgain();
   assert.equal(await page.locator('dialog').count(), 0);
   assert.deepEqual(ada.world.calls('guild.promote'), [{ name: MARKUP, rank: 'Officer' }]);
@@ -229,6 +346,7 @@ test('what cannot be undone asks first, and a second Enter cancels', async (t) =
     ['guild.promote', ['Guild'], 'Make leader', `Make ${MARKUP} the leader?`],
     ['guild.kick', [], 'Kick', `Remove ${MARKUP} from the guild?`],
     ['guild.leave', [], 'Leave', 'Leave the guild?'],
+    ['guild.set_motd', [], 'Set message', "Clear the guild's message?"],
     ['bag.destroy', ['Goods I', 'Slot 1: Planks ×50'], 'Destroy', 'Destroy Planks ×50 for good?'],
     ['bag.equip', ['Slot 2: Hat'], 'Equip', 'It will be bound to you'],
     ['mail.delete', ['Mail'], 'Delete', `Delete the letter from ${MARKUP}?`],
