@@ -90,6 +90,8 @@ pub enum Change {
     ScriptValues,
     /// Scripts give Godot's results in the rare cases where release 0.2.0 did not, as for overridden static functions.
     GodotResults,
+    /// A service's reply can go straight to the calling region, and not through the character's home.
+    DirectReplies,
 }
 
 impl Change {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use marchland_region_core::{REPLY_MAX_BYTES, Session};
 use marchland_types::planted;
 
+use super::replies::DirectCall;
 use super::to_service::Room;
 use crate::data::{Stored, Terms};
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
@@ -36,7 +37,7 @@ pub(crate) struct Mailbox {
     open_calls: u32,
     called_in: u32,
     pub(crate) waiting: Vec<Mail>,
-    /// The first letter for which the client had no room. It has been shown no later one.
+    /// The first letter that could not be shown yet. The client has been shown no later one, except a direct reply.
     pub(crate) skipped: Option<u64>,
     /// `received` at the last report.
     reported: u64,
@@ -44,6 +45,7 @@ pub(crate) struct Mailbox {
     pub(crate) blocked_since: Option<Time>,
     /// When it has last failed like that. Only games with layers record it.
     pub(crate) blocked_at: Option<Time>,
+    pub(super) direct: Option<DirectCall>,
 }
 
 /// The last reports of characters that left while the channel to their home was full.
@@ -73,6 +75,11 @@ impl Mailbox {
         Report { number: self.report, region, received: self.received, confirmed: self.confirmed, applied }
     }
 
+    /// A call ends when its reply is taken, but a skipped reply is only shown once it has come again.
+    pub(super) fn has_shown_all_replies(&self) -> bool {
+        self.open_calls == 0 && self.waiting.is_empty() && self.skipped.is_none() && self.received >= self.applied
+    }
+
     fn may_call_in(&self, region: u32) -> bool {
         // Planted: a call is sent at once, whatever is still on its way from another region.
         self.open_calls == 0 || self.called_in == region || planted!("calls-overtake")
@@ -98,8 +105,9 @@ impl Ctx<'_> {
         self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| ctx.call_service(who, draft, terms, seq))
     }
 
-    pub(crate) fn end_call(&mut self, who: Entity) {
+    pub(crate) fn end_call(&mut self, who: Entity, seq: u64) {
         let mailbox = self.mailbox_mut(who);
+        mailbox.direct.take_if(|call| call.seq == seq);
         mailbox.open_calls = mailbox.open_calls.saturating_sub(1);
         self.send_waiting_calls(who);
     }
@@ -109,6 +117,7 @@ impl Ctx<'_> {
         let epoch = self.raw.session(character).ok_or(Error::NotACharacter(who))?.epoch.0;
         let (mail, here) = (Mail { reply_to: ReplyTo::Session { character, epoch, seq }, ..mail }, self.raw.region().0);
         self.attempt(|ctx| {
+            let mail = Mail { calling_region: ctx.plan_reply(who, &mail, seq), ..mail };
             let mailbox = ctx.mailbox_mut(who);
             let open = mailbox.open_calls as usize + mailbox.waiting.len();
             (open < OPEN_CALLS_MAX).or_refuse("too many earlier calls are still waiting for their replies")?;
@@ -143,6 +152,7 @@ impl Ctx<'_> {
             if is_new_session {
                 (mailbox.received, mailbox.open_calls, mailbox.unseen) = (mailbox.confirmed, 0, BTreeMap::new());
                 mailbox.skipped = None;
+                mailbox.direct = None;
             }
             self.tend_mailbox(who);
         }
@@ -161,6 +171,7 @@ impl Ctx<'_> {
         let Some((mailbox, session)) = self.mailbox(who) else { return };
         let (here, confirmed) = (self.raw.region().0, mailbox.confirmable(session));
         let repeats_from = match mailbox.skipped {
+            Some(_) if mailbox.direct.is_some_and(|call| call.is_awaited) => None,
             Some(letter) if session.has_room_for_event(REPLY_MAX_BYTES, WINDOW as usize, 0) => Some(letter),
             _ => None,
         };

@@ -10,6 +10,7 @@
 //! | `batches.rs` | a region's records for the ledger and for the history of cells |
 //! | `to_region.rs` | messages to every region, and the resources of one that was merged away |
 //! | `mailbox.rs` | a character's calls to services, and its reports to its home |
+//! | `replies.rs` | replies that do not pass through the home |
 //! | `overdue.rs` | messages that wait for the steps of a later tick |
 //! | `queued.rs` | lists and cancels the commands that wait for an offline character |
 //! | `kept.rs` | kept messages, and their retries |
@@ -22,6 +23,7 @@ pub(crate) mod mailbox;
 pub(crate) mod overdue;
 pub(crate) mod queued;
 pub(crate) mod region;
+mod replies;
 pub(crate) mod service;
 pub(crate) mod to_entity;
 pub(crate) mod to_region;
@@ -33,7 +35,7 @@ use marchland_types::planted;
 
 use self::kept::{Kept, KeptState};
 use crate::limits::REFUND_ATTEMPTS_MAX;
-use crate::mail::{Fallback, Parcel, ReplyTo, Sender, outside};
+use crate::mail::{Fallback, Mail, Parcel, ReplyTo, Sender, outside};
 use crate::{Change, Error, Result, Rules, Time, code_of};
 
 /// A message that meets a full queue or an unfinished upgrade is retried for about three minutes.
@@ -100,6 +102,11 @@ pub(crate) trait Carrier: Sized {
     /// Sends a message that ends a piece of work, and therefore cannot be refused.
     fn pass(&mut self, parcel: impl Into<Parcel>);
 
+    /// Sends the message that brings a result to this caller.
+    fn pass_reply(&mut self, _caller: &ReplyTo, mail: Mail) {
+        self.pass(mail);
+    }
+
     fn keep(&mut self, kept: Kept);
 
     /// Ends a message that was not handled.
@@ -144,7 +151,9 @@ pub(crate) trait Carrier: Sized {
             ReplyTo::Session { .. } => self.rules_and_time().0.for_player(error, self.world_behaviour()),
             ReplyTo::Outside { .. } | ReplyTo::Nobody => error,
         });
-        caller.mail(result.map_err(refusal)).into_iter().for_each(|mail| self.pass(mail));
+        if let Some(mail) = caller.mail(result.map_err(refusal)) {
+            self.pass_reply(caller, mail);
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Carrier;
 use super::kept::{self, Index, Kept, KeptMessage, KeptState, List, Page, Retry, Slots};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
-use crate::mail::{Content, Draft, Mail, Parcel};
+use crate::mail::{Content, Draft, Mail, Parcel, ReplyTo};
 use crate::{App, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
 
 /// The commands take any key, and pass themselves on to the store's.
@@ -164,6 +164,10 @@ impl Carrier for ServiceCtx<'_> {
                 }
             },
         }
+    }
+
+    fn pass_reply(&mut self, caller: &ReplyTo, mail: Mail) {
+        self.post_reply(caller, &mail);
     }
 
     fn keep(&mut self, kept: Kept) {

@@ -74,6 +74,7 @@ pub(crate) struct Snapshot {
 #[derive(Message)]
 pub(crate) struct Numbered {
     pub(crate) character: CharacterId,
+    /// 0 if it does not come from the character's home.
     pub(crate) number: u64,
     pub(crate) letter: Letter,
     /// The newest report that the home had, or 0 if it was sent before behaviour 6.

@@ -50,11 +50,23 @@ pub(crate) struct Letter {
     pub(crate) quota: u32,
     /// The other character whose call ended with this event.
     pub(crate) author: Option<CharacterId>,
+    /// It is a reply that was sent straight to the calling region.
+    pub(crate) is_direct: bool,
 }
 
 impl Letter {
     pub(crate) fn new(content: Content, code: u32, body: Bytes) -> Self {
-        Self { content, code, body, is_transient: false, returns_to: None, fallback: None, quota: 0, author: None }
+        Self {
+            content,
+            code,
+            body,
+            is_transient: false,
+            returns_to: None,
+            fallback: None,
+            quota: 0,
+            author: None,
+            is_direct: false,
+        }
     }
 
     /// The message that brings a stored letter to its home again.

@@ -15,7 +15,7 @@ use crate::stored::encode;
 use crate::{CharacterId, Entity, Message, Result, Time};
 
 /// Who waits for the result of a handler.
-#[derive(Message, Clone)]
+#[derive(Message, Clone, PartialEq, Eq)]
 pub(crate) enum ReplyTo {
     Nobody,
     /// `seq` is the number of the client's command, or 0 if only the region waits.
@@ -66,6 +66,8 @@ pub(crate) struct Mail {
     pub(crate) owed_since: Option<Time>,
     /// Its key, or the id of the instance that it asks for, was given as a [`CharacterId`].
     pub(crate) is_personal: bool,
+    /// Set if the reply may go straight to this region.
+    pub(crate) calling_region: Option<u32>,
 }
 
 impl Mail {
@@ -86,6 +88,7 @@ impl Mail {
             placed_by: None,
             owed_since: None,
             is_personal: false,
+            calling_region: None,
         }
     }
 

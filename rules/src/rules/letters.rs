@@ -1,7 +1,8 @@
 //! Opens the letters from a character's home, each once and in order.
 //!
 //! No letter blocks those behind it for long. Events and replies for which the client has no room are skipped, and
-//! fetched again when it has, while messages and orders continue. A letter that fails is returned or kept.
+//! fetched again when it has, while messages and orders continue. So is a reply that would overtake a direct one
+//! (`delivery/replies.rs`). A letter that fails is returned or kept.
 
 use std::time::Duration;
 
@@ -28,6 +29,7 @@ impl Ctx<'_> {
             (0, Content::Envelope) => return self.receive(&letter.body, false),
             (0, _) => return self.take_instance_order(letter.body),
             (_, Content::Message) if number == 0 => return self.run_errand(None, &letter.body),
+            (_, Content::Reply { .. }) if number == 0 => return self.take_direct_reply(character, letter),
             _ => {}
         }
         let Some(who) = self.raw.entity_of(character) else { return };
@@ -36,7 +38,13 @@ impl Ctx<'_> {
             return;
         }
         let is_taken = if number == received + 1 {
-            if skipped.is_none() && self.show_letter(who, number, &letter).is_err() {
+            // The letters before a direct reply may be waiting for it.
+            let is_shown = if letter.is_direct {
+                self.show_direct_reply(who, &letter)
+            } else {
+                skipped.is_none() && self.show_letter(who, number, &letter).is_ok()
+            };
+            if !is_shown && skipped.is_none() {
                 self.mailbox_mut(who).skipped = Some(number);
             }
             number <= applied || self.open_letter(who, character, letter)
@@ -87,7 +95,7 @@ impl Ctx<'_> {
         self.mailbox(who).is_some_and(|(_, session)| session.epoch.0 == epoch)
     }
 
-    /// Gives the client its part of a letter, if there is one. It fails if the client has no room.
+    /// Gives the client its part of a letter, if there is one. It fails if that must wait.
     fn show_letter(&mut self, who: Entity, number: u64, letter: &Letter) -> Result {
         let (character, body) = (self.character_id(who).ok_or(Error::NotACharacter(who))?, letter.body.clone());
         if let Content::Event = letter.content {
@@ -101,16 +109,20 @@ impl Ctx<'_> {
         } else if let Content::Reply { epoch, seq: seq @ 1.. } = letter.content
             && self.is_in_session(who, epoch)
         {
+            if self.holds_reply_back(who, seq) {
+                return Err(Error::Congested);
+            }
             self.raw.reply(character, CommandSeq(seq), letter.code, body).map_err(|_| Error::Congested)?;
         }
         Ok(())
     }
 
     /// Runs the part of a letter that happens only once.
-    fn apply_letter(&mut self, who: Entity, Letter { content, code, body, fallback, .. }: &Letter) -> Result {
+    fn apply_letter(&mut self, who: Entity, letter: &Letter) -> Result {
+        let Letter { content, code, body, fallback, is_direct, .. } = letter;
         match content {
             Content::Expired => return Err(OFFLINE),
-            Content::Reply { epoch, .. } if self.is_in_session(who, *epoch) => self.end_call(who),
+            &Content::Reply { epoch, seq } if !is_direct && self.is_in_session(who, epoch) => self.end_call(who, seq),
             Content::Reply { .. } | Content::Event | Content::Envelope => {}
             Content::Instance => self.take_lead(who, body),
             Content::Message => self.opening(fallback.as_ref(), |ctx| ctx.handle(who, *code, body, false))?,

@@ -255,7 +255,8 @@ impl ServiceCtx<'_> {
                     fallback.add(mail.fallback.unwrap_or_default().refunds)?;
                     mail.fallback = Some(fallback);
                 }
-                cx.post(Mail { caller, caller_entity, reply_to, ..mail })
+                let calling_region = cx.calling_region();
+                cx.post(Mail { caller, caller_entity, reply_to, calling_region, ..mail })
             }),
         }
     }

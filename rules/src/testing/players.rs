@@ -151,6 +151,13 @@ impl TestWorld {
         self.await_reply(&call).map(drop)
     }
 
+    /// The place of a call's reply among all that its client was sent, if it has arrived and was not taken.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn reply_number(&mut self, &Pending { who, seq }: &Pending) -> Option<u64> {
+        self.client(who).replies.get(&seq).map(|reply| reply.reply_seq)
+    }
+
     #[track_caller]
     fn route_code<M: Message>(&self, route: &str, _request: &M) -> u32 {
         let Some(found) = self.rules.app.routes.get(&code_of(route)) else { panic!("the game has no route {route}") };

@@ -26,6 +26,7 @@ mod patches;
 mod paths;
 mod private;
 mod redrawing;
+mod replies;
 mod restore;
 mod schema_changes;
 mod searches;
