@@ -2004,6 +2004,9 @@ pub struct ServiceBatch {
     pub writes: ::prost::alloc::vec::Vec<ServiceWrite>,
     #[prost(message, repeated, tag = "5")]
     pub posts: ::prost::alloc::vec::Vec<ServicePost>,
+    /// by receiver: it has taken the messages up to here; only from behaviour 7
+    #[prost(message, repeated, tag = "6")]
+    pub acks: ::prost::alloc::vec::Vec<ChannelAck>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServiceProgress {

@@ -92,6 +92,8 @@ pub enum Change {
     GodotResults,
     /// A service's reply can go straight to the calling region, and not through the character's home.
     DirectReplies,
+    /// A service group's batch also trims its channels.
+    TrimsInBatches,
 }
 
 impl Change {

@@ -18,6 +18,7 @@ use marchland_region_core::service::{
 };
 use marchland_router::KeyedService;
 use marchland_router_core::{Key, fold};
+use marchland_types::behaviour::Change;
 use marchland_types::limits::CHARACTER_NEWS_CODE;
 use marchland_types::seam::Entropy;
 use marchland_types::{CharacterId, GroupId, GroupKind, ServiceLayout, planted};
@@ -31,6 +32,8 @@ use crate::seams::Seams;
 /// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
 const BATCH_JOBS_MAX: usize = 512;
 const BATCH_MAX_BYTES: usize = 1024 * 1024;
+/// Channels that one batch trims. Each takes reads when the entry is applied.
+const BATCH_ACKS_MAX: usize = 64;
 /// What a write or a message adds to an entry besides its bytes.
 const OVERHEAD_BYTES: usize = 32;
 /// After a restart, the directory can lack characters until it has a leader, so messages wait. Later they use the local
@@ -88,6 +91,8 @@ pub(super) struct Batch<'a, S: Seams> {
     pub(super) size_bytes: usize,
     /// Whether this node's directory has all characters that existed when the current work arrived.
     knows_characters: bool,
+    /// A replica of the previous release would ignore the acknowledgements in a batch, and diverge.
+    may_trim: bool,
 }
 
 impl<'a, S: Seams> Batch<'a, S> {
@@ -113,6 +118,7 @@ impl<'a, S: Seams> Batch<'a, S> {
             jobs: 0,
             size_bytes: 0,
             knows_characters: false,
+            may_trim: false,
         }
     }
 
@@ -215,8 +221,10 @@ impl<'a, S: Seams> Batch<'a, S> {
     async fn run_planned(&mut self, job: Job, plan: Plan) -> Result<Option<ServiceReply>, Interrupted> {
         self.knows_characters &= matches!(job, Job::Message(_));
         let timer = super::metrics::JobTimer::start(&job);
-        let Output { writes, posts, notices, reply, pool_wanted, errands, has_failed } = self.output(job, plan).await?;
+        let Output { writes, posts, notices, reply, pool_wanted, errands, has_failed, behaviour } =
+            self.output(job, plan).await?;
         timer.finish(has_failed);
+        self.may_trim |= Change::TrimsInBatches.is_in(behaviour);
         if pool_wanted > 0 {
             // It need not wait for the commit, because a region too many is only a standby.
             self.leader.hub.pool_wanted.send_replace(pool_wanted);
@@ -325,13 +333,16 @@ impl<'a, S: Seams> Batch<'a, S> {
 
     /// The log entry, unless nothing has changed.
     pub(super) fn finish(self) -> Option<ServiceBatch> {
-        let Self { writes, posts, taken, cut, progress, .. } = self;
+        let Self { leader, writes, posts, taken, cut, progress, may_trim, .. } = self;
+        let mut acks = if may_trim { leader.group.machine().due().deferred() } else { Vec::new() };
+        acks.truncate(BATCH_ACKS_MAX);
         (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
             progress: Some(progress),
             cut,
             taken: taken.into_iter().map(|(from, seq)| ChannelAck { from_group: from.0, seq, cut: 0 }).collect(),
             writes: writes.0.into_iter().map(|(key, value)| ServiceWrite { key, value }).collect(),
             posts,
+            acks,
         })
     }
 }

@@ -224,6 +224,8 @@ pub struct Output {
     pub errands: Vec<(CharacterId, Bytes)>,
     /// The handler has failed, as opposed to refusing its message. Only for metrics.
     pub has_failed: bool,
+    /// The world's behaviour, as far as this group knows it. Every replica's build has at least that.
+    pub behaviour: u32,
 }
 
 /// The undelivered messages that a group keeps, by their state.

@@ -339,6 +339,6 @@ impl<'a> ServiceCtx<'a> {
 
     pub(crate) fn finish(self) -> Result<Output, Vec<Query>> {
         let missing = self.missing.into_inner();
-        if missing.is_empty() { Ok(self.out) } else { Err(missing) }
+        if missing.is_empty() { Ok(Output { behaviour: self.behaviour, ..self.out }) } else { Err(missing) }
     }
 }

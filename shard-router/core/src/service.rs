@@ -13,7 +13,9 @@ use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body as Posted;
 use marchland_proto::storage::service_entry::Body;
-use marchland_proto::storage::{ServiceBatch, ServiceEntry, ServicePost, ServiceProgress, ServiceWrite, VaultAnswer};
+use marchland_proto::storage::{
+    ChannelAck, ServiceBatch, ServiceEntry, ServicePost, ServiceProgress, ServiceWrite, VaultAnswer,
+};
 use marchland_types::{CutNumber, GroupId, LogIndex, MapEpoch};
 use prost::Message;
 
@@ -58,7 +60,7 @@ fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
     for ServicePost { to_group, message } in batch.posts {
         posts.entry(to_group).or_default().push(Posted::Game(message.unwrap_or_default()));
     }
-    let partners = batch.taken.iter().map(|taken| taken.from_group).chain(posts.keys().copied());
+    let partners = batch.taken.iter().chain(&batch.acks).map(|ack| ack.from_group).chain(posts.keys().copied());
     // The state hash needs their old values.
     let written = batch.writes.iter().map(|write| Key::Service(write.key.clone()));
     txn.want(partners.map(|group| Key::Channel(GroupId(group))).chain(written).chain([Key::Progress, Key::Channels]))?;
@@ -67,6 +69,8 @@ fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
         return refuse(Code::Gap, format!("{new:?} does not follow {last:?}"));
     };
     cut::take(txn, CutNumber(batch.cut))?;
+    // They can bring a cut, which must have nothing of this batch.
+    trim(txn, batch.acks)?;
     txn.put(&Key::Progress, &new);
     for taken in batch.taken {
         let mut channel = txn.channel(GroupId(taken.from_group))?;
@@ -82,9 +86,21 @@ fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
     posts.into_iter().try_for_each(|(to, bodies)| post_all(txn, GroupId(to), usize::MAX, bodies))
 }
 
+fn trim(txn: &mut Txn<'_>, acks: Vec<ChannelAck>) -> Result<(), Abort> {
+    // All are read at once, because each missing read repeats the whole entry.
+    let mut messages = Vec::new();
+    for ack in &acks {
+        let to = GroupId(ack.from_group);
+        let channel = txn.channel(to)?;
+        messages.extend((channel.acked_seq + 1..=ack.seq.min(channel.posted_seq)).map(|seq| Key::Posted(to, seq)));
+    }
+    txn.want(messages)?;
+    acks.into_iter().try_for_each(|ack| ack::take(txn, ack, |_, _, _| Ok(())).map(drop))
+}
+
 #[cfg(test)]
 mod tests {
-    use marchland_proto::storage::{ChannelAck, ChannelMessage, DirectoryCut};
+    use marchland_proto::storage::{ChannelMessage, DirectoryCut};
     use marchland_types::{RegionId, WorldId};
 
     use super::*;
@@ -92,16 +108,29 @@ mod tests {
     const OWN: GroupId = GroupId::service(WorldId(1), 1);
     const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 
-    fn apply(state: &mut BTreeMap<Bytes, Bytes>, [batch, rules_epoch, cut]: [u64; 3], value: &'static str) -> bool {
-        let batch = ServiceBatch {
+    fn batch([batch, rules_epoch, cut]: [u64; 3], value: &'static str) -> ServiceBatch {
+        ServiceBatch {
             progress: Some(ServiceProgress { batch, rules_epoch }),
             cut,
             taken: vec![ChannelAck { from_group: REGION.0, seq: batch, cut: 0 }],
             writes: vec![ServiceWrite { key: "key".into(), value: Some(value.into()) }],
             posts: vec![ServicePost { to_group: REGION.0, message: None }],
-        };
+            acks: Vec::new(),
+        }
+    }
+
+    fn apply(state: &mut BTreeMap<Bytes, Bytes>, numbers: [u64; 3], value: &'static str) -> bool {
+        commit(state, batch(numbers, value))
+    }
+
+    fn commit(state: &mut BTreeMap<Bytes, Bytes>, batch: ServiceBatch) -> bool {
         let done = apply_service(state, OWN, LogIndex(1), &encode_service_entry(0, Body::Batch(batch))).unwrap();
-        state.extend(done.writes.into_iter().map(|(key, value)| (key, value.unwrap())));
+        for (key, value) in done.writes {
+            match value {
+                Some(value) => state.insert(key, value),
+                None => state.remove(&key),
+            };
+        }
         done.answer.code == 0
     }
 
@@ -124,5 +153,19 @@ mod tests {
         let cut = DirectoryCut::decode(state[&Key::Cut(CutNumber(5)).encode()].clone()).unwrap();
         assert_eq!((cut.channels[0].taken_seq, cut.channels[0].posted_seq), (1, 1));
         assert_eq!(ChannelMessage::decode(state[&Key::Posted(REGION, 2).encode()].clone()).unwrap().cut, 5);
+    }
+
+    #[test]
+    fn a_batch_trims_after_the_cut_of_its_acknowledgements() {
+        let state = &mut BTreeMap::new();
+        assert!(apply(state, [1, 1, 0], "first") && apply(state, [2, 1, 0], "second"));
+        let acks = vec![ChannelAck { from_group: REGION.0, seq: 1, cut: 5 }];
+        assert!(commit(state, ServiceBatch { acks: acks.clone(), ..batch([3, 1, 0], "third") }));
+        // An entry of its own may have brought the same acknowledgement first.
+        assert!(commit(state, ServiceBatch { acks, ..batch([4, 1, 0], "fourth") }));
+        let is_posted = [1, 2, 3, 4].map(|seq| state.contains_key(&Key::Posted(REGION, seq).encode()));
+        assert_eq!(is_posted, [false, true, true, true]);
+        let cut = DirectoryCut::decode(state[&Key::Cut(CutNumber(5)).encode()].clone()).unwrap();
+        assert_eq!((cut.channels[0].acked_seq, cut.channels[0].posted_seq, cut.channels[0].taken_seq), (0, 2, 2));
     }
 }

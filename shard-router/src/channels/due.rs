@@ -96,8 +96,14 @@ impl DueChannels {
     }
 
     /// The acknowledgements that are not in the log yet.
-    pub(crate) fn deferred(&self) -> Vec<ChannelAck> {
+    #[must_use]
+    pub fn deferred(&self) -> Vec<ChannelAck> {
         self.lock().values().filter(|it| it.taken.seq > it.acked_seq).map(|it| it.taken).collect()
+    }
+
+    /// Whether the log has this acknowledgement, or a later one.
+    pub(crate) fn is_logged(&self, ack: &ChannelAck) -> bool {
+        self.lock().get(&GroupId(ack.from_group)).is_none_or(|it| it.acked_seq >= ack.seq)
     }
 
     /// Leaves a receiver out until it is released, or has a message after number `seq`.

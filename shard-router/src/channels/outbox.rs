@@ -2,6 +2,8 @@
 //!
 //! An acknowledgement takes a log entry, and usually only frees room. So the leader remembers it, and later commits the
 //! newest one of each channel. If it fails first, its successor delivers the messages again, and they are ignored.
+//!
+//! A service group's batches carry the remembered ones, so a busy group needs no such entries.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -20,7 +22,8 @@ use crate::keyed::machine::KeyedMachine;
 use crate::keyed::orders::OrderError;
 use crate::keyed::records::{ReadError, Records};
 
-/// Stubs are dropped only once a second, so a longer wait would save few entries.
+/// Stubs are dropped only once a second, so a longer wait would save few entries. An acknowledgement that arrives
+/// during a wait can be left for the next one, but for no later one.
 const TRIM_AFTER: Duration = Duration::from_millis(500);
 /// Acknowledgements in flight. With the group's calls and sign-ins, they stay within raft's limit on proposals.
 const ACKS_MAX: usize = 56;
@@ -116,7 +119,11 @@ impl<S: KeyedService> Outbox for KeyedOutbox<S> {
             while self.due.deferred().is_empty() {
                 self.deferred.notified().await;
             }
+            let waiting = self.due.deferred();
             tokio::time::sleep(TRIM_AFTER).await;
+            if waiting.iter().all(|ack| self.due.is_logged(ack)) {
+                continue;
+            }
             let commit = |ack| async move {
                 if let Err(error) = self.commit(ack).await {
                     tracing::debug!(%error, "cannot trim a channel yet");

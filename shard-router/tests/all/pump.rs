@@ -351,6 +351,16 @@ impl Pumped {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_acknowledgement_takes_no_entry_if_another_has_carried_it() {
+    let pumped = Pumped::start().await;
+    assert_eq!(pumped.after(sign_in_order("anna", "Ann", 1)).await, (1, 0));
+    assert_eq!(pumped.after(Body::Ack(pumped.0.machine.due().deferred()[0])).await, (1, 1));
+    assert_eq!(pumped.after(sign_in_order("anna", "Ann", 2)).await, (2, 1));
+    assert_eq!(pumped.after_ms(900).await, (2, 1));
+    assert_eq!(pumped.after_ms(100).await, (2, 2), "without a further entry, it waits for at most a second");
+}
+
+#[tokio::test(start_paused = true)]
 async fn acknowledgements_share_an_entry_unless_the_channel_is_long_or_holds_a_map() {
     let pumped = Pumped::start().await;
     for count in 1..=130 {
