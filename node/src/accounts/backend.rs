@@ -28,8 +28,8 @@ use crate::seams::Seams;
 /// Long enough for an election.
 const TRY_FOR: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(100);
-/// A character that has just moved is looked up again this often.
-const LOOKS: usize = 4;
+/// A character that has just left cannot be read until its region, its vault and the directory have each committed.
+const MOVE_WITHIN: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(crate) struct NodeBackend<S: Seams> {
@@ -139,7 +139,8 @@ impl<S: Seams> Backend for NodeBackend<S> {
 
     async fn dossier(&self, character: &DirectoryCharacter) -> Option<Dossier> {
         let (id, mut group) = (character.character, character.group);
-        for _ in 0..LOOKS {
+        let end = Instant::now() + MOVE_WITHIN;
+        while Instant::now() < end {
             if let Some(record) = self.operations.record(GroupId(group), id).await {
                 return self.describe(record.into()).await;
             }
