@@ -146,7 +146,8 @@ mod tests {
 
     fn atlas() -> Value {
         let owners = Map::from_iter((0..9000).map(|number| (format!("plot {number}"), json!(number))));
-        json!({ "day": 3, "owners": owners, "rows": [Vec::from_iter(0..30_000), vec![1]], "story": "é\n".repeat(20_000) })
+        let rows = [Vec::from_iter(0..30_000), vec![1]];
+        json!({ "day": 3, "owners": owners, "rows": rows, "story": "é\n".repeat(20_000) })
     }
 
     fn select(text: &str) -> Result<Excerpt, Failure> {
